@@ -66,7 +66,9 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Pat
         let waits = sealer.time_seals_over_two_snapshots().await?;
         note("catalogue_write_median_ms", percentile_ms(&waits, 50));
         note("catalogue_snapshot_pause_ms", percentile_ms(&waits, 100));
-        let (mut resident_mib, mut killed, mut stopped) = (0.0_f64, Duration::ZERO, Duration::ZERO);
+        let mut resident_mib = 0.0_f64;
+        let mut killed = Duration::ZERO;
+        let mut stopped = Duration::ZERO;
         // How much a crash leaves to apply again depends on when it comes.
         for verb in ["kill", "kill", "kill", "stop"] {
             sealer.measure_batch_seal_rate(batches).await?;
@@ -76,11 +78,13 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Pat
         }
         note("catalogue_restart_after_kill_s", killed.as_secs_f64());
         note("catalogue_restart_s", stopped.as_secs_f64());
-        let (nodes, mut random) = (client::connect_to_each_node(&context, "legal")?, Random::new(sealer.next));
+        let nodes = client::connect_to_each_node(&context, "legal")?;
+        let mut random = Random::new(sealer.next);
         for (key, list) in LISTS {
             let mut took = Vec::new();
             for node in nodes.iter().cycle().take(scale.pick(300, 12)) {
-                let (item, start) = (random.next_below(count), Instant::now());
+                let item = random.next_below(count);
+                let start = Instant::now();
                 ensure!(
                     list.fetch_and_count_rows(node, item).await? > 0,
                     "{key}: nothing is listed for item number {item}"
@@ -92,7 +96,8 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Pat
         for (key, search) in searches::ALL {
             let mut took = Vec::new();
             for node in nodes.iter().cycle().take(scale.pick(200, 6)) {
-                let (item, start) = (random.next_below(count), Instant::now());
+                let item = random.next_below(count);
+                let start = Instant::now();
                 search.search_for_item(node, item).await.with_context(|| format!("{key}, item number {item}"))?;
                 took.push(start.elapsed());
             }
@@ -181,8 +186,10 @@ impl List {
     /// Asks for the list that has this item, page after page until it is full or ends; answers how many rows came.
     async fn fetch_and_count_rows(self, legal: &Client, item: u64) -> Result<usize> {
         let camera = agency::device_number_of_item(item);
-        let (unit_id, device_id) = (agency::unit_id_of_device(camera), agency::device_id(camera));
-        let (from, ever) = (agency::item_start_time(item).0 / DAY_MS * DAY_MS, ListItemsRequest::default());
+        let unit_id = agency::unit_id_of_device(camera);
+        let device_id = agency::device_id(camera);
+        let from = agency::item_start_time(item).0 / DAY_MS * DAY_MS;
+        let ever = ListItemsRequest::default();
         let day = ListItemsRequest {
             recorded_from_unix_ms: Some(from),
             recorded_to_unix_ms: Some(from + DAY_MS),
@@ -222,7 +229,8 @@ struct Sealer<'a> {
 
 impl<'a> Sealer<'a> {
     fn new(cluster: &'a Cluster, next: u64) -> Result<Self> {
-        let (leader, station) = (Leader::find(cluster)?, custody::identity_key_hash(cluster, agency::STATION)?);
+        let leader = Leader::find(cluster)?;
+        let station = custody::identity_key_hash(cluster, agency::STATION)?;
         Ok(Self { cluster, leader, station, next, random: Random::new(custody::now()?.0.cast_unsigned()) })
     }
 
@@ -239,7 +247,9 @@ impl<'a> Sealer<'a> {
 
     /// What single seals take, one right after the other, until every voter has made two more snapshots.
     async fn time_seals_over_two_snapshots(&mut self) -> Result<Vec<Duration>> {
-        let (start, before, mut waits) = (Instant::now(), self.count_snapshots_per_voter()?, Vec::new());
+        let start = Instant::now();
+        let before = self.count_snapshots_per_voter()?;
+        let mut waits = Vec::new();
         while self.count_snapshots_per_voter()?.iter().zip(&before).any(|(now, before)| *now < before + 2) {
             ensure!(start.elapsed() < TIMEOUT, "not every voter has made two snapshots");
             for _ in 0..100 {
@@ -279,7 +289,8 @@ impl<'a> Sealer<'a> {
             let command =
                 strongroom_custody::Command::from(agency::seal_empty_original_command(self.next, &mut self.random)?)
                     .into();
-            let (actor, seed) = (Actor::Client(self.station), agency::random_bytes(&mut self.random));
+            let actor = Actor::Client(self.station);
+            let seed = agency::random_bytes(&mut self.random);
             items.push(
                 minicbor::to_vec(CommandEnvelope { command, actor, wall: custody::now()?, seed, idempotency: None })?
                     .into(),

@@ -60,7 +60,8 @@ pub(crate) struct Took {
 pub(crate) fn run_job(job: Job) -> Result<()> {
     let context = Context::load(&job.context)?;
     let runtime = single_worker_runtime()?;
-    let (clock, cpu) = (Instant::now(), sys::process_cpu());
+    let clock = Instant::now();
+    let cpu = sys::process_cpu();
     let (bytes, items) = match job.what {
         What::Ingest { clients, folder } => runtime.block_on(ingest_folder_concurrently(&context, clients, &folder))?,
         What::CopyOut { request, to } => runtime.block_on(copy_out(&context, request, &to))?,
@@ -80,7 +81,8 @@ async fn label_item_repeatedly(context: &Context, item: ItemId, count: usize) ->
     let client = Client::connect(context, Some("legal"))?;
     // A label keeps a hundred values.
     for number in 0..count {
-        let (name, value) = (format!("place-{}", number / 50), number.to_string());
+        let name = format!("place-{}", number / 50);
+        let value = number.to_string();
         client.ask(LabelItemRequest { item_id: item.into(), name, value, ..Default::default() }).await?;
     }
     Ok((0, vec![item.to_string(); count]))
@@ -102,7 +104,9 @@ async fn ingest_folder_concurrently(context: &Context, clients: usize, folder: &
         let nodes = context.endpoints.len();
         context.endpoints.rotate_left(number % nodes);
         let client = Client::connect(&context, Some("station"))?;
-        let (files, next, verify) = (Arc::clone(&files), Arc::clone(&next), Arc::clone(&verify));
+        let files = Arc::clone(&files);
+        let next = Arc::clone(&next);
+        let verify = Arc::clone(&verify);
         let station = Arc::clone(&station);
         running.spawn(async move {
             let mut done = Vec::new();

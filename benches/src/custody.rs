@@ -94,7 +94,9 @@ async fn seal_empty_originals(cluster: &Cluster, count: usize) -> Result<Vec<Ite
     let leader = Leader::find(cluster)?;
     let station = identity_key_hash(cluster, "station")?;
     let items: Vec<ItemId> = (1..=count as u64).map(item_id).collect();
-    let (start, mut done, mut said) = (Instant::now(), 0, 0);
+    let start = Instant::now();
+    let mut done = 0;
+    let mut said = 0;
     let mut running = JoinSet::new();
     for batch in items.chunks(limits::BATCH_COMMANDS_MAX) {
         if running.len() == UNDER_WAY
@@ -223,10 +225,13 @@ pub(crate) async fn propose_seal_batch(leader: Result<MetaServiceClient>, batch_
 async fn open_case_with_items(legal: &Client, items: &[ItemId]) -> Result<CaseId> {
     let case: CaseId = "2026-0001".parse()?;
     print_progress(&format!("custody: {} items are bound to a case", items.len()));
-    let (case_id, unit_id, title) = (case.to_string(), "U1".to_owned(), "a case of many items".to_owned());
+    let case_id = case.to_string();
+    let unit_id = "U1".to_owned();
+    let title = "a case of many items".to_owned();
     legal.ask(OpenCaseRequest { case_id, unit_id, title, ..Default::default() }).await?;
     for batch in items.chunks(limits::BATCH_ITEMS_MAX) {
-        let (case_id, item_ids) = (case.to_string(), batch.iter().map(|item| (*item).into()).collect());
+        let case_id = case.to_string();
+        let item_ids = batch.iter().map(|item| (*item).into()).collect();
         legal.ask(BindCaseRequest { case_id, item_ids, ..Default::default() }).await?;
     }
     Ok(case)

@@ -12,7 +12,8 @@ use strongroom_testkit::{Cluster, Shape};
 use crate::print_progress;
 
 pub(crate) fn time_media_fact_reading(binary: &Path) -> Result<()> {
-    let (folder, cluster) = (tempfile::tempdir()?, Cluster::start_new(binary, Shape::default()));
+    let folder = tempfile::tempdir()?;
+    let cluster = Cluster::start_new(binary, Shape::default());
     let ffmpeg = |line: &str| {
         let ran = Command::new("ffmpeg").args(["-v", "error"]).args(line.split(' ')).current_dir(&folder).status()?;
         ensure!(ran.success(), "ffmpeg {line}");
@@ -25,10 +26,12 @@ pub(crate) fn time_media_fact_reading(binary: &Path) -> Result<()> {
     for options in ["film.mp4", "-movflags frag_keyframe+empty_moov fragments.mp4", "film.ts", "film.mkv", "film.avi"] {
         ffmpeg(&format!("-stream_loop 95 -i part.mp4 -c copy {options}"))?;
         let name = options.rsplit(' ').next().unwrap_or(options);
-        let (file, began) = (folder.path().join(name), Instant::now());
+        let file = folder.path().join(name);
+        let began = Instant::now();
         let read = card::read_file_description(&file, name, &TypedValues::default())
             .map_err(|why| anyhow!(why.render_english()))?;
-        let (reading, began) = (began.elapsed(), Instant::now());
+        let reading = began.elapsed();
+        let began = Instant::now();
         let _ = cluster.ingest(&file);
         let share = 100.0 * reading.div_duration_f64(began.elapsed().saturating_sub(reading));
         print_progress(&format!(

@@ -19,7 +19,8 @@ const FIELDS: [&str; 7] = ["case_no", "purpose_of_proof", "witness", "officers",
 
 pub(crate) fn measure(binary: &Path, scale: Scale) -> Result<Vec<(&'static str, f64)>> {
     print_progress("package: six nodes come up");
-    let (cluster, memory) = (Cluster::start_new(binary, Shape::default()), create_ram_temp_folder()?);
+    let cluster = Cluster::start_new(binary, Shape::default());
+    let memory = create_ram_temp_folder()?;
     let item_mib = scale.pick(256, 4);
     let mut submit = "--as legal request submit --act copy --reason bench".to_owned();
     for number in 0..ITEMS {
@@ -34,7 +35,8 @@ pub(crate) fn measure(binary: &Path, scale: Scale) -> Result<Vec<(&'static str, 
         began.elapsed().as_secs_f64()
     };
     let folder = memory.path().join("out");
-    let (to, fields) = (folder.display(), FIELDS.map(|name| format!("--field {name}=1")).join(" "));
+    let to = folder.display();
+    let fields = FIELDS.map(|name| format!("--field {name}=1")).join(" ");
     // A request of its own for each run, so that every package is a first one.
     let mut count = 0;
     let mut granted = || {

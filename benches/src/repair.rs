@@ -109,10 +109,8 @@ pub(crate) fn measure(binary: &Path, scale: Scale, node_mib: u32) -> Result<Repa
     ensure!(binary.is_file(), "{} is not there: run `make build` first", binary.display());
     let node_bytes = u64::from(node_mib) << 20;
     // A disk takes a slot only with an eighth more room than that needs, above its reserve.
-    let (needed, free) = (
-        6 * node_bytes + node_bytes / 4 + SPARE_BYTES,
-        strongroom_shardstore::file_system_space(&std::env::temp_dir())?.available_bytes,
-    );
+    let needed = 6 * node_bytes + node_bytes / 4 + SPARE_BYTES;
+    let free = strongroom_shardstore::file_system_space(&std::env::temp_dir())?.available_bytes;
     ensure!(
         needed <= free,
         "{} MiB are needed and {} are free: lower --node-mib, or set TMPDIR",
@@ -213,10 +211,13 @@ impl Held {
 }
 
 async fn measure_idle_rebuild(cluster: &Cluster, ops: &Client, lost: &Held) -> Result<Alone> {
-    let (start, cpu, unused_before) =
-        (Instant::now(), cluster::cpu_time_by_node_pid(cluster)?, sys::idle_iowait_steal_times()?);
+    let start = Instant::now();
+    let cpu = cluster::cpu_time_by_node_pid(cluster)?;
+    let unused_before = sys::idle_iowait_steal_times()?;
     let mut told = ops.ask(ShowRepairRequest {}).await?;
-    let (bytes, mut etas, mut progress_at) = (told.left_bytes, Vec::new(), start);
+    let bytes = told.left_bytes;
+    let mut etas = Vec::new();
+    let mut progress_at = start;
     ensure!(bytes > 0, "nothing was lost");
     while !is_repair_done(&told) {
         sleep(POLL_INTERVAL).await;
@@ -229,7 +230,8 @@ async fn measure_idle_rebuild(cluster: &Cluster, ops: &Client, lost: &Held) -> R
             etas.push((start.elapsed(), Duration::from_millis(told.left_ms)));
         }
     }
-    let (took, unused) = (start.elapsed(), sys::idle_iowait_steal_times()?);
+    let took = start.elapsed();
+    let unused = sys::idle_iowait_steal_times()?;
     Ok(Alone {
         mib: bytes as f64 / MIB,
         seconds: took.as_secs_f64(),
@@ -246,7 +248,8 @@ async fn measure_rebuild_under_ingest(
     stations: &Arc<Stations>,
     gap: Duration,
 ) -> Result<(Ingested, f64)> {
-    let (asked, look) = (Instant::now(), || ops.ask(ShowRepairRequest {}));
+    let asked = Instant::now();
+    let look = || ops.ask(ShowRepairRequest {});
     let mut before = look().await?;
     while before.moves.iter().all(|one| one.done_bytes == 0) {
         ensure!(!is_repair_done(&before), "the repair was over before an ingest could begin: raise --node-mib");
@@ -274,7 +277,8 @@ async fn measure_reencode_rate(cluster: &Cluster, ops: &Client, stations: &Arc<S
     cluster.run_expecting_success(&["cluster", "scrub", "pause", "--for", "20s", "--reason", "a bench"]);
     let start = Instant::now() + Duration::from_secs(20);
     cluster.run_dev_verb_on_nodes("start", &["n5", "n8"]);
-    let (mut left, mut progress_at) = (bytes, start);
+    let mut left = bytes;
+    let mut progress_at = start;
     while left > 0 {
         sleep(POLL_INTERVAL).await;
         if std::mem::replace(&mut left, narrow().await?) != left {
@@ -323,7 +327,10 @@ impl Stations {
         gap: Duration,
         goes_on: impl AsyncFn(u32) -> Result<bool>,
     ) -> Result<Ingested> {
-        let (start, mut sent, mut running, mut took) = (Instant::now(), 0, JoinSet::new(), Vec::new());
+        let start = Instant::now();
+        let mut sent = 0;
+        let mut running = JoinSet::new();
+        let mut took = Vec::new();
         while goes_on(sent).await? {
             let mut free = running.len();
             if free == STATIONS {
@@ -344,12 +351,14 @@ impl Stations {
     }
 
     async fn ingest_one(self: Arc<Self>, by: usize) -> Result<(usize, Duration)> {
-        let (start, number) = (Instant::now(), self.sent.fetch_add(1, Ordering::Relaxed));
+        let start = Instant::now();
+        let number = self.sent.fetch_add(1, Ordering::Relaxed);
         let file = self.folder.path().join(format!("{number}.mp4"));
         std::os::unix::fs::symlink(by.to_string(), &file)?;
         let station = Arc::new(UploadStateFolder::new(file.with_extension("station")));
         let options = IngestOptions { patience: TIMEOUT, ..IngestOptions::new(station) };
-        let (original, verify) = (client::original_details(&file)?, client::receipt_verifier(&self.context)?);
+        let original = client::original_details(&file)?;
+        let verify = client::receipt_verifier(&self.context)?;
         self.clients[by].ingest_file(&file, &original, &options, &verify, |_| {}).await?;
         Ok((by, start.elapsed()))
     }

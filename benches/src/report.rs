@@ -46,7 +46,8 @@ enum Aim {
 
 /// Writes and prints everything that was measured.
 pub(crate) fn write_and_print(folder: &Path, measured: &Measured) -> Result<()> {
-    let (stages, whole) = (measured.stages.as_ref(), measured.whole.as_ref());
+    let stages = measured.stages.as_ref();
+    let whole = measured.whole.as_ref();
     fs::create_dir_all(folder).with_context(|| format!("could not create {}", folder.display()))?;
     if let Some(stages) = stages {
         print!("{}", stage_table(stages));
@@ -109,7 +110,8 @@ fn end_to_end_cost_table(stages: Option<&Stages>, whole: &Whole) -> String {
         node_rss_max_mib,
     } = whole;
     for run in [ingest, ingest_many, ingest_many_by_four, ingest_large_by_four, read, degraded_read] {
-        let (nodes, client) = (run.nodes_cpu_s_per_gib(), run.client_cpu_s_per_gib());
+        let nodes = run.nodes_cpu_s_per_gib();
+        let client = run.client_cpu_s_per_gib();
         let _ = write!(table, "{:<28}{:>10.0}{nodes:>12.2}{client:>12.2}", run.name, run.mib_per_second());
         let _ = match sum_of(run.name) {
             Some(sum) => writeln!(table, "{sum:>10.2}{:>8.2}", nodes / sum),
@@ -117,7 +119,8 @@ fn end_to_end_cost_table(stages: Option<&Stages>, whole: &Whole) -> String {
         };
     }
     table.push_str(&seals_line(seals));
-    let (cpu, wall) = (commits.nodes_cpu_ms_per_item(), 1000.0 / commits.items_per_second());
+    let cpu = commits.nodes_cpu_ms_per_item();
+    let wall = 1000.0 / commits.items_per_second();
     let _ =
         writeln!(table, "{:<28}{cpu:>10.2} CPU-ms of the nodes each, {wall:.2} ms until it is answered", "Raft commit");
     let _ = writeln!(table, "{:<28}{node_rss_max_mib:>10.0} MiB", "largest node in memory");
@@ -130,7 +133,8 @@ pub(crate) fn print_seals(seals: &Run) {
 }
 
 fn seals_line(seals: &Run) -> String {
-    let (nodes, client) = (seals.nodes_cpu_ms_per_item(), seals.client_cpu_ms_per_item());
+    let nodes = seals.nodes_cpu_ms_per_item();
+    let client = seals.client_cpu_ms_per_item();
     let per_s = seals.items_per_second();
     format!("{:<28}{per_s:>10.0} seals/s, {nodes:.2} CPU-ms of the nodes each, {client:.2} of the client\n", seals.name)
 }
@@ -141,7 +145,8 @@ fn custody_table(custody: &Custody) -> String {
     let ms = |took: &Duration| took.as_secs_f64() * 1000.0;
     let title = format!("hold on a case of {case_items}");
     let _ = writeln!(table, "{title:<28}{:>10.2} s until every node names it", hold_in_force.as_secs_f64());
-    let (median, p99) = (ms(explain_median), ms(explain_p99));
+    let median = ms(explain_median);
+    let p99 = ms(explain_p99);
     let _ = writeln!(table, "{:<28}{median:>10.2} ms, 99 of 100 within {p99:.2} ms", "item explain");
     table
 }
@@ -163,7 +168,8 @@ fn figure_table(figures: &[(&str, f64)]) -> String {
 }
 
 fn summary_json(measured: &Measured) -> Value {
-    let (stages, whole) = (measured.stages.as_ref(), measured.whole.as_ref());
+    let stages = measured.stages.as_ref();
+    let whole = measured.whole.as_ref();
     let mut flat = Map::new();
     let mut put = |key: String, value: f64| flat.insert(key, Value::from((value * 1000.0).round() / 1000.0));
     if let Some(stages) = stages {
@@ -245,7 +251,8 @@ const COLOURS: [&str; 10] =
 /// Stacked bars, each with its legend below it.
 fn render_bar_chart(bars: &[Bar]) -> String {
     let longest = bars.iter().map(|bar| sums::total(&bar.segments)).fold(f64::MIN_POSITIVE, f64::max);
-    let (mut body, mut top) = (String::new(), 8.0);
+    let mut body = String::new();
+    let mut top = 8.0;
     for bar in bars {
         let _ = writeln!(body, r#"<text x="8" y="{:.0}" font-weight="bold">{}</text>"#, top + 12.0, bar.title);
         top += 20.0;

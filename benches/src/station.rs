@@ -26,7 +26,8 @@ struct Bench {
 pub(crate) fn measure(binary: &Path, scale: Scale) -> Result<()> {
     let mut bench = Bench { cluster: Cluster::start_new(binary, Shape::default()), seed: 0 };
     // 8,000 bytes are a second.
-    let (files, seconds) = (scale.pick(2, 1), scale.pick(4000, 500));
+    let files = scale.pick(2, 1);
+    let seconds = scale.pick(4000, 500);
     let mib = f64::from(CARDS * files * seconds) * 8000.0 / f64::from(1 << 20);
     for _ in 0..scale.pick(3, 1) {
         let ingest = bench.time_ingest(files, seconds)?;
@@ -85,7 +86,8 @@ impl Bench {
         }
         dock.start();
         wait_for("the station", || dock.status()["connected"] == true);
-        let (pid, began) = (dock.pid().context("the station has ended")?, Instant::now());
+        let pid = dock.pid().context("the station has ended")?;
+        let began = Instant::now();
         (1..).zip(&cards).for_each(|(bay, card)| dock.plug_card(bay, card));
         loop {
             sleep(Duration::from_millis(200));

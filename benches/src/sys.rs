@@ -85,7 +85,8 @@ mod tests {
 
     #[test]
     fn work_costs_cpu_time_on_every_clock() {
-        let (process, thread) = (process_cpu(), thread_cpu());
+        let process = process_cpu();
+        let thread = thread_cpu();
         let mut sum = 0_u64;
         while thread_cpu() - thread < Duration::from_millis(30) {
             sum = std::hint::black_box(sum + 1);

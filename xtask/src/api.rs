@@ -82,7 +82,8 @@ fn render_acts_table() -> String {
         let own = || commands.iter().filter(|command| command.0 == act);
         let full_disk = own().any(|command| !command.1.is_empty()).then_some(" Runs on a full metadata disk.");
         let signed = own().any(|command| !command.2.is_empty()).then_some(" Signed.");
-        let (notes, roles) = (signed.into_iter().chain(full_disk).collect::<String>(), roles.join(" "));
+        let notes = signed.into_iter().chain(full_disk).collect::<String>();
+        let roles = roles.join(" ");
         let roles = roles.replace("UnitHead", "unit-head").to_lowercase();
         let _ = writeln!(page, "| `{name}` | {roles} |{meaning}{notes} |");
     }

@@ -64,7 +64,8 @@ impl Repository {
         }
         paths.retain(|path| !UNTRACKED.iter().any(|untracked| path.ends_with(untracked)));
         paths.sort();
-        let (mut files, mut names) = (Vec::new(), Vec::new());
+        let mut files = Vec::new();
+        let mut names = Vec::new();
         for path in paths {
             let name = path.strip_prefix(root).context("below the root")?.to_string_lossy().replace('\\', "/");
             let bytes = fs::read(&path).with_context(|| format!("could not read {}", path.display()))?;

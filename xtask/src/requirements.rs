@@ -103,7 +103,8 @@ fn parse_general_rule_texts(english: &str) -> impl Iterator<Item = (String, &str
 
 /// Name and documentation of each line of `reasons!`.
 fn parse_documented_reasons(source: &str) -> Vec<(&str, String)> {
-    let (mut reasons, mut meaning) = (Vec::new(), Vec::new());
+    let mut reasons = Vec::new();
+    let mut meaning = Vec::new();
     for line in source.lines().skip_while(|line| *line != "reasons! {").take_while(|line| *line != "}") {
         if let Some(words) = line.trim_start().strip_prefix("/// ") {
             meaning.push(words);
@@ -147,7 +148,9 @@ fn read_list(files: &[SourceFile]) -> (Vec<Requirement<'_>>, Vec<Finding>) {
     let Some(list) = files.iter().find(|file| file.path == LIST) else {
         return (Vec::new(), vec![Finding::new(LIST, 0, "the list of requirements is missing")]);
     };
-    let (mut requirements, mut findings, mut seen) = (Vec::new(), Vec::new(), BTreeSet::new());
+    let mut requirements = Vec::new();
+    let mut findings = Vec::new();
+    let mut seen = BTreeSet::new();
     for (number, line) in (1..).zip(list.text.lines()).filter(|(_, line)| !line.is_empty() && !line.starts_with('#')) {
         let Some(requirement) = parse_line(number, line) else {
             findings.push(Finding::new(

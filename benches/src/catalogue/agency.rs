@@ -98,7 +98,8 @@ pub(super) fn add_unit_command(number: u64) -> Result<AddUnit> {
 }
 
 pub(super) fn add_device_command(number: u64) -> Result<AddDevice> {
-    let (device, unit) = (device_id(number).parse()?, unit_id_of_device(number).parse()?);
+    let device = device_id(number).parse()?;
+    let unit = unit_id_of_device(number).parse()?;
     Ok(AddDevice { device, unit, device_type: DeviceType::Bwc, brand_model: "a camera".to_owned(), asset: None })
 }
 
@@ -109,8 +110,9 @@ pub(super) fn place_hold_command(name: &str, scope: HoldScope) -> Result<Box<Pla
 
 /// The seal of an empty original. Id, digests and key are drawn, so that they spread and do not compress, like real ones.
 pub(super) fn seal_empty_original_command(number: u64, random: &mut Random) -> Result<SealOriginal> {
-    let (item, camera, start) =
-        (ItemId::new(random_bytes(random)), device_number_of_item(number), item_start_time(number));
+    let item = ItemId::new(random_bytes(random));
+    let camera = device_number_of_item(number);
+    let start = item_start_time(number);
     let labels = [
         ("officer", officer_name(camera).0),
         ("content", "日常巡查".to_owned()),

@@ -24,7 +24,8 @@ pub(super) const DUE_AFTER_DAYS: i64 = 190;
 
 /// Uses up the catalogue in `kept`. An execution that was broken off there goes on, and the figures are of its rest.
 pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Path>) -> Result<Figures> {
-    let (passing, count) = (tempfile::tempdir()?, count.max(1).next_multiple_of(agency::ITEMS_PER_CASE));
+    let passing = tempfile::tempdir()?;
+    let count = count.max(1).next_multiple_of(agency::ITEMS_PER_CASE);
     let folder = kept.unwrap_or_else(|| passing.path());
     let cluster = start_filled_cluster(binary, scale, count, folder)?;
     let mut figures = Figures::new();
@@ -40,7 +41,8 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Pat
     let items = single_worker_runtime()?
         .block_on(async { anyhow::Ok(connect_as(&cluster, "ops")?.show_status().await?.items) })?;
     // Past every item that was ever sealed, also those that are gone.
-    let (mut next, mut before) = (items + agency::old_item_count(count), 0.0);
+    let mut next = items + agency::old_item_count(count);
+    let mut before = 0.0;
     if !is_disposal_proposed(&cluster) {
         run(&format!("cluster advance-clock --days {} --reason bench", DUE_AFTER_DAYS - agency::OLDER_BY_DAYS));
         let start = Instant::now();
@@ -87,7 +89,8 @@ fn connect_as(cluster: &Cluster, name: &str) -> Result<Client> {
 /// Waits until every batch is executed, and every disk and replica has given its word.
 async fn await_erasure(cluster: &Cluster, interval: Duration) -> Result<()> {
     let legal = connect_as(cluster, "legal")?;
-    let (mut before, mut moved) = (None, Instant::now());
+    let mut before = None;
+    let mut moved = Instant::now();
     loop {
         let shown = legal.ask(ShowDisposalRequest { disposal_id: "DSP-1".to_owned() }).await?;
         let series = shown.disposal.context("no series")?;
@@ -113,7 +116,10 @@ fn measure_seals_during(
 ) -> Result<(f64, Vec<Duration>)> {
     let rate = |waits: &[Duration]| (waits.len() * SEALS_AT_ONCE) as f64 / waits.iter().sum::<Duration>().as_secs_f64();
     std::thread::scope(|scope| {
-        let (start, working, mut waits, mut told) = (Instant::now(), scope.spawn(work), Vec::new(), 0);
+        let start = Instant::now();
+        let working = scope.spawn(work);
+        let mut waits = Vec::new();
+        let mut told = 0;
         single_worker_runtime()?.block_on(async {
             let mut sealer = Sealer::new(cluster, *next)?;
             while waits.is_empty() || !working.is_finished() {

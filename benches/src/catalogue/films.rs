@@ -50,14 +50,18 @@ pub(crate) fn measure(binary: &Path, count: u64) -> Result<Figures> {
     }
     let city = City::register(&mut maker)?;
     maker.register_units_and_devices(&cluster)?;
-    let (start, empty_bytes, mut figures) = (Instant::now(), measure_database_bytes(&maker.rows)?, Figures::new());
+    let start = Instant::now();
+    let empty_bytes = measure_database_bytes(&maker.rows)?;
+    let mut figures = Figures::new();
     let mut note_per_film = |key, total: u64| {
         let value = total as f64 / count as f64;
         print_progress(&format!("{key} {value:.3}, {:.0?}", start.elapsed()));
         figures.push((key, value));
     };
 
-    let (station, mut volumes, mut items) = (identity_key_hash(&cluster, agency::STATION)?, Vec::new(), Vec::new());
+    let station = identity_key_hash(&cluster, agency::STATION)?;
+    let mut volumes = Vec::new();
+    let mut items = Vec::new();
     for number in 0..count {
         if number.is_multiple_of(1000) {
             city.tick(&mut maker)?;
@@ -95,16 +99,21 @@ fn apply_film_upload_commands(maker: &mut Maker, station: KeyHash, number: u64, 
         ..MediaFacts::UNKNOWN
     }));
     end.size_bytes = FILM_BYTES;
-    let (item, gateway, epoch, chunk_bytes) = (open.item, open.gateway, UploadEpoch(0), limits::CHUNK_BYTES as u64);
+    let item = open.item;
+    let gateway = open.gateway;
+    let epoch = UploadEpoch(0);
+    let chunk_bytes = limits::CHUNK_BYTES as u64;
     maker.apply(station, open.into())?;
     let step_bytes = limits::PROGRESS_CHUNKS * limits::CHUNK_BYTES;
     for offset in (0..FILM_BYTES).step_by(step_bytes) {
-        let (first, bytes) = (ChunkIndex(offset / chunk_bytes), (FILM_BYTES - offset).min(step_bytes as u64));
+        let first = ChunkIndex(offset / chunk_bytes);
+        let bytes = (FILM_BYTES - offset).min(step_bytes as u64);
         let mut drawn = || agency::random_bytes::<32>(&mut maker.random);
         let entry = |_| ChunkEntry { name: ChunkDigest::new(drawn()), value: SubtreeValue::new(drawn()) };
         let chunks = (0..bytes.div_ceil(chunk_bytes)).map(entry).collect();
         let run = ManifestRun { first, epoch, volume, placement_epoch: PlacementEpoch(0), chunks, absent: Vec::new() };
-        let (step, end) = (CommittedChunks { runs: vec![run] }, (offset + bytes == FILM_BYTES).then_some(end));
+        let step = CommittedChunks { runs: vec![run] };
+        let end = (offset + bytes == FILM_BYTES).then_some(end);
         let progress = CommitProgress {
             item,
             epoch,
@@ -124,7 +133,8 @@ fn apply_film_upload_commands(maker: &mut Maker, station: KeyHash, number: u64, 
 fn dispose(maker: &mut Maker, cluster: &Cluster, city: &City, items: &[ItemId]) -> Result<()> {
     // A signature is refused about an hour after the last tick.
     city.tick(maker)?;
-    let (archivist, mut series) = (identity_key_hash(cluster, "archivist")?, None);
+    let archivist = identity_key_hash(cluster, "archivist")?;
+    let mut series = None;
     for batch in items.chunks(BATCH_ITEMS) {
         let items = batch.iter().map(|item| ProposedItem { item: *item, basis: String::new() }).collect();
         let batch = ProposeDisposal { items, basis: "保存期限届满".to_owned() };
@@ -132,7 +142,8 @@ fn dispose(maker: &mut Maker, cluster: &Cluster, city: &City, items: &[ItemId]) 
         let strongroom_machine::Answer::Custody(Answer::Disposal(row)) = answer else { bail!("no series: {answer:?}") };
         series = Some(row.id);
     }
-    let (batch, supervisors) = (series.context("no items")?, ["inspector", "approver"]);
+    let batch = series.context("no items")?;
+    let supervisors = ["inspector", "approver"];
     advance_clock_days(maker, cluster, 8)?;
     for person in ["legal", "head"] {
         maker.sign_and_apply(cluster, person, ApproveDisposal { batch }.into())?;
@@ -155,7 +166,9 @@ fn advance_clock_days(maker: &mut Maker, cluster: &Cluster, days: i64) -> Result
 fn measure_database_bytes(rows: &Tables) -> Result<u64> {
     let folder = tempfile::tempdir()?;
     fs::create_dir(folder.path().join("state"))?;
-    let (mut load, mut part, mut raw_bytes) = (BulkLoad::open(folder.path())?, MemoryRows::default(), BTreeMap::new());
+    let mut load = BulkLoad::open(folder.path())?;
+    let mut part = MemoryRows::default();
+    let mut raw_bytes = BTreeMap::new();
     for (index, (table, key, value)) in rows.0.iter().flat_map(MemoryRows::iter).enumerate() {
         *raw_bytes.entry(table.0).or_insert(0) += key.len() + value.len();
         part.write(table, key, value.to_vec());

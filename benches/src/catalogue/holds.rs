@@ -37,11 +37,13 @@ const TICKS_MAX: usize = 100_000;
 
 /// Makes `count` items, unless `kept` has them, and measures.
 pub(crate) fn measure(count: u64, kept: Option<&Path>) -> Result<Figures> {
-    let (passing, count) = (tempfile::tempdir()?, count.max(1).next_multiple_of(agency::ITEMS_PER_CASE));
+    let passing = tempfile::tempdir()?;
+    let count = count.max(1).next_multiple_of(agency::ITEMS_PER_CASE);
     let state =
         open_or_create_catalogue(&kept.unwrap_or_else(|| passing.path()).join(format!("holds-{count}")), count)?;
     let stored = state.view().rows();
-    let (mut earlier, mut newest) = (Overlay::new(&*stored), Overlay::new(&*stored));
+    let mut earlier = Overlay::new(&*stored);
+    let mut newest = Overlay::new(&*stored);
     let mut figures = Figures::new();
     let mut note = |key, value: f64| {
         print_progress(&format!("{key} {value:.2}"));
@@ -56,12 +58,14 @@ pub(crate) fn measure(count: u64, kept: Option<&Path>) -> Result<Figures> {
     note("holds_apply_tick_ms", percentile_ms(&ticks, 100));
     note("holds_apply_place_ms", percentile_ms(&time_extra_holds(&newest, count)?, 100));
 
-    let (mut before, mut after) = (Finding::default(), Finding::default());
+    let mut before = Finding::default();
+    let mut after = Finding::default();
     for _ in 0..ROUNDS {
         before.time_due_item_search(&earlier)?;
         after.time_due_item_search(&newest)?;
     }
-    let (before_ms, after_ms) = (percentile_ms(&before.took, 50), percentile_ms(&after.took, 50));
+    let before_ms = percentile_ms(&before.took, 50);
+    let after_ms = percentile_ms(&after.took, 50);
     note("holds_v6_due_items", before.items.len() as f64);
     note("holds_due_items", after.items.len() as f64);
     note("holds_v6_due_s", before_ms / 1000.0);
@@ -101,7 +105,8 @@ fn time_rules_upgrade(rows: &mut dyn Rows, to: Rules) -> Result<Vec<Duration>> {
 
 /// Times a hundred further holds of the same mix, and forgets them.
 fn time_extra_holds(rows: &dyn Rows, count: u64) -> Result<Vec<Duration>> {
-    let (mut rows, mut took) = (Overlay::new(rows), Vec::new());
+    let mut rows = Overlay::new(rows);
+    let mut took = Vec::new();
     for number in fill::QUERY_HOLDS..fill::QUERY_HOLDS + 100 {
         let hold = fill::query_hold_command(number, count)?;
         run_and_record_time(&mut took, || office::apply_as_role(&mut rows, Role::Legal, hold))?;
@@ -122,7 +127,9 @@ impl Finding {
         let units = (0..agency::UNITS).map(|number| agency::unit_id_of_device(number).parse());
         let units = units.collect::<Result<Vec<UnitId>, _>>()?;
         let now = disposal::require_trusted_now(rows).map_err(office::stop_to_error)?;
-        let (start, mut next, mut pages) = (Instant::now(), Some(Default::default()), 0);
+        let start = Instant::now();
+        let mut next = Some(Default::default());
+        let mut pages = 0;
         self.items.clear();
         while let Some(from) = next {
             let page = PageRequest::new(from, limits::PAGE_ROWS_MAX);
@@ -144,7 +151,8 @@ impl Finding {
 
 /// Times the proposals and the executions of the first batches, and forgets them.
 fn time_disposal_batches(rows: &dyn Rows, due: &[ItemId]) -> Result<[Vec<Duration>; 2]> {
-    let (mut proposing, mut executing) = (Vec::new(), Vec::new());
+    let mut proposing = Vec::new();
+    let mut executing = Vec::new();
     for listed in due.chunks(limits::DISPOSAL_ITEMS_MAX).take(ROUNDS) {
         let mut rows = Overlay::new(rows);
         let items = listed.iter().map(|item| ProposedItem { item: *item, basis: String::new() }).collect();

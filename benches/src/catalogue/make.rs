@@ -54,7 +54,8 @@ pub(super) fn load_items_into_cluster(
     stored_as: fn(MemoryRows) -> Result<MemoryRows>,
 ) -> Result<()> {
     let folders = register_station_and_stop(cluster)?;
-    let (start, mut load) = (Instant::now(), BulkLoad::open(&folders[0])?);
+    let start = Instant::now();
+    let mut load = BulkLoad::open(&folders[0])?;
     let mut maker = Maker { rows: Making::default(), random: Random::new(1) };
     load.remove_and_return_all_rows()?
         .iter()
@@ -152,7 +153,8 @@ pub(super) struct Maker<R> {
 
 impl<R: Rows> Maker<R> {
     pub(super) fn register_units_and_devices(&mut self, cluster: &Cluster) -> Result<()> {
-        let (security, custodian) = (identity_key_hash(cluster, "security")?, identity_key_hash(cluster, "custodian")?);
+        let security = identity_key_hash(cluster, "security")?;
+        let custodian = identity_key_hash(cluster, "custodian")?;
         for number in 0..agency::UNITS {
             self.apply(security, agency::add_unit_command(number)?.into())?;
         }
@@ -164,8 +166,9 @@ impl<R: Rows> Maker<R> {
 
     /// The items from this number on, and their case.
     fn create_case_with_items(&mut self, cluster: &Cluster, first: u64) -> Result<()> {
-        let (station, legal, mut items) =
-            (identity_key_hash(cluster, STATION)?, identity_key_hash(cluster, "legal")?, Vec::new());
+        let station = identity_key_hash(cluster, STATION)?;
+        let legal = identity_key_hash(cluster, "legal")?;
+        let mut items = Vec::new();
         for number in first..first + ITEMS_PER_CASE {
             let seal = agency::seal_empty_original_command(number, &mut self.random)?;
             let item = seal.open.item;
@@ -175,11 +178,12 @@ impl<R: Rows> Maker<R> {
             }
             items.extend(number.is_multiple_of(10).then_some(item));
         }
-        let (name, unit) =
-            (agency::case_id_of_item(first), agency::unit_id_of_device(agency::device_number_of_item(first)).parse()?);
+        let name = agency::case_id_of_item(first);
+        let unit = agency::unit_id_of_device(agency::device_number_of_item(first)).parse()?;
         self.apply(legal, OpenCase { case: name.parse()?, unit, title: name.clone() }.into())?;
         for (number, item) in items.iter().take(agency::HOLDS_PER_CASE).enumerate() {
-            let (hold, scope) = (format!("{name}-{number}"), HoldScope { items: vec![*item], ..HoldScope::default() });
+            let hold = format!("{name}-{number}");
+            let scope = HoldScope { items: vec![*item], ..HoldScope::default() };
             self.apply(legal, agency::place_hold_command(&hold, scope)?.into())?;
             self.apply(
                 legal,
@@ -196,11 +200,13 @@ impl<R: Rows> Maker<R> {
 
     /// The original is asked for and handed out, and its transcript comes back.
     fn add_transcript(&mut self, cluster: &Cluster, number: u64, from: ItemId) -> Result<()> {
-        let (legal, archivist) = (identity_key_hash(cluster, "legal")?, identity_key_hash(cluster, "archivist")?);
+        let legal = identity_key_hash(cluster, "legal")?;
+        let archivist = identity_key_hash(cluster, "archivist")?;
         let fields = [("reason".to_owned(), "制作文字记录".to_owned())].into();
         let asked = self.apply(legal, SubmitRequest { act: RequestAct::Copy, items: vec![from], fields }.into())?;
         let Answer::Custody(strongroom_custody::Answer::Request(row)) = asked else { bail!("no request: {asked:?}") };
-        let (request, session) = (row.id, SessionId::new(agency::random_bytes(&mut self.random)));
+        let request = row.id;
+        let session = SessionId::new(agency::random_bytes(&mut self.random));
         self.sign_and_apply(cluster, "approver", ApproveRequest { request }.into())?;
         self.apply(
             archivist,
@@ -218,7 +224,8 @@ impl<R: Rows> Maker<R> {
     /// Applies a command that the person has to sign.
     pub(super) fn sign_and_apply(&mut self, cluster: &Cluster, name: &str, command: Command) -> Result<Answer> {
         let [certificate, key] = ["pem", "key"].map(|ending| cluster.file_path(&format!("identities/{name}.{ending}")));
-        let (signer, at) = (CertificateFiles::open(&certificate, &key)?, now()?);
+        let signer = CertificateFiles::open(&certificate, &key)?;
+        let at = now()?;
         let key = format!("bench-{}", self.random.next_u64()).parse()?;
         let decision = signed_decision::asked(&self.rows, &command)?.context("nobody signs this")?;
         let text = decision.render_for_signing(CLUSTER.read(&self.rows, &())?.context("no cluster")?.cluster, &key, at);

@@ -66,7 +66,8 @@ async fn ensure_activities(legal: &Client) -> Result<()> {
     if !legal.ask(ListActivitiesRequest::default()).await?.reports.is_empty() {
         return Ok(());
     }
-    let (unit_id, to_unix_ms) = (agency::unit_id_of_device(0), Some(agency::JANUARY_END.0));
+    let unit_id = agency::unit_id_of_device(0);
+    let to_unix_ms = Some(agency::JANUARY_END.0);
     let hits = legal.list(SearchItemsRequest { unit_id, to_unix_ms, ..Default::default() }, 2 * ACTIVITIES).await?.rows;
     let items: Vec<_> = hits.into_iter().rev().filter_map(|hit| hit.item).collect();
     for (number, [first, second]) in (0..).zip(items.as_chunks().0) {
@@ -86,15 +87,16 @@ async fn ensure_activities(legal: &Client) -> Result<()> {
         for item_id in [first.item_id.clone(), second.item_id.clone()] {
             legal.ask(AttachItemRequest { activity_id: id(), item_id, ..Default::default() }).await?;
         }
-        let (moment, at_unix_ms) = ("activity_ended".to_owned(), second.recorded_end_unix_ms);
+        let moment = "activity_ended".to_owned();
+        let at_unix_ms = second.recorded_end_unix_ms;
         legal.ask(SetMomentRequest { activity_id: id(), moment, at_unix_ms, ..Default::default() }).await?;
     }
     Ok(())
 }
 
 async fn fill_url_pattern(legal: &Client, pattern: &str, item: u64) -> Result<String> {
-    let (unit_id, start) =
-        (agency::unit_id_of_device(agency::device_number_of_item(item)), agency::item_start_time(item));
+    let unit_id = agency::unit_id_of_device(agency::device_number_of_item(item));
+    let start = agency::item_start_time(item);
     if pattern.contains("ITEM") {
         let request = SearchItemsRequest {
             unit_id,
@@ -116,7 +118,8 @@ async fn fill_url_pattern(legal: &Client, pattern: &str, item: u64) -> Result<St
 
 /// The whole answer, over a connection of its own.
 fn fetch(port: &str, who: &str, address: &str) -> Result<String> {
-    let (mut stream, mut page) = (TcpStream::connect(format!("127.0.0.1:{port}"))?, String::new());
+    let mut stream = TcpStream::connect(format!("127.0.0.1:{port}"))?;
+    let mut page = String::new();
     let cookie = format!("session-{port}=trial.{}.bench", hex::encode(who));
     let head =
         format!("GET {address} HTTP/1.1\r\nHost: localhost:{port}\r\nCookie: {cookie}\r\nConnection: close\r\n\r\n");

@@ -41,8 +41,9 @@ pub(super) const ALL: [(&str, Search); 10] = [
 impl Search {
     /// Looks for this item, until a page is full or the search ends.
     pub(super) async fn search_for_item(self, legal: &Client, item: u64) -> Result<()> {
-        let (camera, start, (party, pinyin)) =
-            (agency::device_number_of_item(item), agency::item_start_time(item).0, agency::party_name(item));
+        let camera = agency::device_number_of_item(item);
+        let start = agency::item_start_time(item).0;
+        let (party, pinyin) = agency::party_name(item);
         let initials = |pinyin: &[&str]| pinyin.iter().map(|syllable| &syllable[..1]).collect::<String>();
         let words = |text| SearchItemsRequest { text, ..Default::default() };
         let request = match self {

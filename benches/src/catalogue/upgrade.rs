@@ -45,7 +45,8 @@ struct Look {
 
 pub(crate) fn measure(binary: &Path, count: u64) -> Result<Figures> {
     ensure!(binary.is_file(), "{} is not there: run `make build` first", binary.display());
-    let (folder, count) = (tempfile::tempdir()?, count.max(1).next_multiple_of(agency::ITEMS_PER_CASE));
+    let folder = tempfile::tempdir()?;
+    let count = count.max(1).next_multiple_of(agency::ITEMS_PER_CASE);
     let cluster = Cluster::start_in_persistent_folder(
         folder.path(),
         binary,
@@ -93,10 +94,12 @@ async fn watch_indexing_while_sealing(cluster: &Cluster) -> Result<BTreeMap<Opti
     let ops = Client::connect(&Context::load(&cluster.file_path("context.toml"))?, Some("ops"))?;
     let mut sealer = Sealer::new(cluster, ops.show_status().await?.items)?;
     let timeout = TIMEOUT + Duration::from_millis(sealer.next * TIMEOUT_MS_PER_ITEM);
-    let (start, mut looks) = (Instant::now(), BTreeMap::<_, Vec<_>>::new());
+    let start = Instant::now();
+    let mut looks = BTreeMap::<_, Vec<_>>::new();
     while looks.get(&None).map_or(0, Vec::len) < LOOKS_AFTER {
         ensure!(start.elapsed() < timeout, "the indexes are not filled in time");
-        let (status, at) = (ops.show_status().await?, Instant::now());
+        let status = ops.show_status().await?;
+        let at = Instant::now();
         let first = status.upgrade.unwrap_or_default().fillings.into_iter().next();
         if first.as_ref().is_none_or(|it| it.step == it.steps) {
             let millionths = first.as_ref().and_then(|it| it.done_millionths).unwrap_or(0);

@@ -25,15 +25,22 @@ pub(super) fn measure(scale: Scale, stages: &mut Stages) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let runtime = single_worker_runtime()?;
     let store = Arc::new(create_shard_store(folder.path().join("disk"))?);
-    let (rounds, shards) = (scale.pick(5, 3), scale.pick(256, 64));
-    let (mut append, mut rate, mut read, mut read_rate) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let rounds = scale.pick(5, 3);
+    let shards = scale.pick(256, 64);
+    let mut append = Vec::new();
+    let mut rate = Vec::new();
+    let mut read = Vec::new();
+    let mut read_rate = Vec::new();
     for round in 0..rounds {
-        let (first, bytes) = (round * shards, shards * SHARD_BYTES);
-        let (cpu, clock) = (sys::process_cpu(), Instant::now());
+        let first = round * shards;
+        let bytes = shards * SHARD_BYTES;
+        let cpu = sys::process_cpu();
+        let clock = Instant::now();
         runtime.block_on(for_each_concurrently(first..first + shards, |index| put_shard(Arc::clone(&store), index)));
         append.push(cpu_seconds_per_gib(sys::process_cpu() - cpu, bytes));
         rate.push(f64::from(u32::try_from(shards)?) / clock.elapsed().as_secs_f64());
-        let (cpu, clock) = (sys::process_cpu(), Instant::now());
+        let cpu = sys::process_cpu();
+        let clock = Instant::now();
         runtime.block_on(for_each_concurrently(first..first + shards, |index| {
             read_shard_and_check_length(Arc::clone(&store), index)
         }));

@@ -31,21 +31,23 @@ const STORED: usize = 128;
 
 /// MiB of shards that are made in a second. It needs about a GiB in the temporary folder.
 pub(crate) fn measure_rebuild_mib_per_second(scale: Scale) -> Result<f64> {
-    let (folder, runtime) = (tempfile::tempdir()?, single_worker_runtime()?);
+    let folder = tempfile::tempdir()?;
+    let runtime = single_worker_runtime()?;
     // Two stores, as on two nodes: reads of a file wait for the writes that extend it.
-    let (source, target) = (
-        disk::create_shard_store(folder.path().join("source"))?,
-        disk::create_shard_store(folder.path().join("target"))?,
-    );
+    let source = disk::create_shard_store(folder.path().join("source"))?;
+    let target = disk::create_shard_store(folder.path().join("target"))?;
     for index in 0..STORED {
         runtime.block_on(source.put(disk::put_shard_request(index, vec![1; SHARD_BYTES].into())))?;
     }
     let bench = Bench { source, target, runtime, key: ItemKey::from_bytes([7; 32]), each: scale.pick(64, 2) };
-    let (listener, start) = (TcpListener::bind("127.0.0.1:0")?, Instant::now());
+    let listener = TcpListener::bind("127.0.0.1:0")?;
+    let start = Instant::now();
     thread::scope(|scope| {
-        let (bench, mut running) = (&bench, Vec::new());
+        let bench = &bench;
+        let mut running = Vec::new();
         for lane in 0..LANES {
-            let (sending, (receiving, _)) = (TcpStream::connect(listener.local_addr()?)?, listener.accept()?);
+            let sending = TcpStream::connect(listener.local_addr()?)?;
+            let (receiving, _) = listener.accept()?;
             running.push(scope.spawn(move || bench.send_shards(lane, sending)));
             running.push(scope.spawn(move || bench.receive_and_rebuild_shards(lane, receiving)));
         }

@@ -24,8 +24,10 @@ const KEPT: usize = 16;
 pub(super) fn measure(scale: Scale, stages: &mut Stages) -> Result<()> {
     let payloads: Vec<_> =
         (0..IN_TURN as u64).map(|seed| strongroom_testkit::seeded_random_bytes(WRITE_BYTES, seed)).collect();
-    let (rounds, writes) = (scale.pick(5, 3), scale.pick(512, 64));
-    let (mut sent, mut received) = (Vec::new(), Vec::new());
+    let rounds = scale.pick(5, 3);
+    let writes = scale.pick(512, 64);
+    let mut sent = Vec::new();
+    let mut received = Vec::new();
     for _ in 0..rounds {
         let listener = TcpListener::bind("127.0.0.1:0").context("loopback has no free port")?;
         let mut socket = TcpStream::connect(listener.local_addr()?)?;

@@ -22,7 +22,9 @@ const DEPTH: usize = 2;
 
 /// `strongroom node load-backup`.
 pub(crate) fn load_onto_node(globals: &Globals, path: &Path, key: &Path, home: &NodeHome) -> Result<(), Failure> {
-    let (output, config, backups) = (globals.output(), home.load_config()?, read_backups_in_or_beside(path)?);
+    let output = globals.output();
+    let config = home.load_config()?;
+    let backups = read_backups_in_or_beside(path)?;
     let hint = msg!("hint-name-complete-backup");
     // It may be the newest, and nobody is to go back further than they know.
     if let Some(file) = backups.damaged_heads().first().filter(|_| path.is_dir()) {
@@ -72,6 +74,7 @@ pub(crate) fn open_with_key<'a>(
 
 /// A backup under its keys in JSON.
 pub(crate) fn head_json_fields(head: &BackupHead) -> Fields {
-    let (taken_at, record) = (UnixMillis(head.taken_at_unix_ms), head.record_seq);
+    let taken_at = UnixMillis(head.taken_at_unix_ms);
+    let record = head.record_seq;
     fields![taken_at, record, key: head.key_id, size_bytes: size_bytes(head)]
 }

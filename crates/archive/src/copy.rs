@@ -138,8 +138,8 @@ impl Copier {
         if large.is_empty() && !is_small_due {
             return Ok(Vec::new());
         }
-        let ((page, next), keepers) =
-            (self.read_queue_page(site, rows, share, self.held_after.as_deref())?, ReasonsToKeep::load(rows)?);
+        let (page, next) = self.read_queue_page(site, rows, share, self.held_after.as_deref())?;
+        let keepers = ReasonsToKeep::load(rows)?;
         let mut held = Vec::new();
         for (item, row) in page {
             held.extend(is_item_under_hold(rows, &keepers, item)?.then_some((item, row)));

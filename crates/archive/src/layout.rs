@@ -103,7 +103,8 @@ impl Head {
         let apart = |pairs: Vec<Pair>| {
             pairs.into_iter().map(<(MetadataPart, MetadataPart)>::from).unzip::<_, _, Vec<_>, Vec<_>>()
         };
-        let ((tables, mut spares), (indexes, more)) = (apart(tables), apart(indexes));
+        let (tables, mut spares) = apart(tables);
+        let (indexes, more) = apart(indexes);
         spares.extend(more);
         (self.tables, self.indexes, self.spares) = (tables, indexes, spares);
     }

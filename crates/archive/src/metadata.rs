@@ -491,7 +491,8 @@ impl Round<'_> {
             .target
             .create(&site.names.part_name(self.history, self.state.clean, site.host.system.random_bytes()), until)
             .await?;
-        let ((sender, mut pieces), mut hasher) = (mpsc::channel(2), blake3::Hasher::new());
+        let (sender, mut pieces) = mpsc::channel(2);
+        let mut hasher = blake3::Hasher::new();
         let filling = tokio::task::spawn_blocking(move || fill(sender));
         while let Some(piece) = pieces.recv().await {
             let began = Instant::now();

@@ -221,7 +221,9 @@ impl NextKeys {
 
 /// A file was carried to the wrong machine, or the machine asked anew after the request that it answers.
 fn wrong_machine_failure(path: &Path, receiver: &Receiver, request: &NodeRequest) -> Failure {
-    let (path, address, own) = (path.display(), &receiver.address, &request.client_address);
+    let path = path.display();
+    let address = &receiver.address;
+    let own = &request.client_address;
     if address == own {
         return Failure::failed(msg!("admission-answers-older-request", path))
             .or_hint(msg!("hint-revert-or-resend-request"));

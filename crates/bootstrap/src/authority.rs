@@ -21,7 +21,8 @@ pub fn load_authority(
     passphrase: &AskPassphrase<'_>,
 ) -> Result<Authority, Failure> {
     let read = |extension: &str| read_text(&folder.join(format!("{}.{extension}", file_stem(kind))));
-    let (certificate, key) = (read("pem")?, Zeroizing::new(read("key")?));
+    let certificate = read("pem")?;
+    let key = Zeroizing::new(read("key")?);
     if !PrivateKeyPem::is_locked(&key) {
         return Ok(Authority::load(&certificate, &key)?);
     }
@@ -45,7 +46,8 @@ pub fn write_certificate_and_key(
     key_pem: &PrivateKeyPem,
 ) -> Result<PathBuf, Failure> {
     check_name(name).map_err(Failure::usage)?;
-    let (certificate, key) = (folder.join(format!("{name}.pem")), folder.join(format!("{name}.key")));
+    let certificate = folder.join(format!("{name}.pem"));
+    let key = folder.join(format!("{name}.key"));
     if key.exists() {
         return Err(Failure::failed(msg!("path-already-exists", path = key.display()))
             .or_hint(msg!("hint-other-folder-or-renew")));

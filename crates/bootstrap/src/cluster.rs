@@ -54,7 +54,8 @@ pub struct CreatedCluster {
 impl NewClusterSecrets {
     /// Draws keys and authorities. The name stands in receipts and policies.
     pub fn generate(name: &str, system: &ClockAndRandom) -> Result<Self, Failure> {
-        let (now, cluster) = (system.clock.wall(), ClusterId::new(system.random_bytes()));
+        let now = system.clock.wall();
+        let cluster = ClusterId::new(system.random_bytes());
         let clients = Authority::create(AuthorityKind::Client, cluster, now)?;
         let renewal = Some(RenewalAuthority::create(&clients, now)?.expose_certificate_and_key().to_owned());
         Ok(Self {

@@ -133,7 +133,8 @@ impl NodeHome {
 
     /// Draws new keys beside the present ones, which stay in use, and writes a request for them. Said again, it is the same request.
     pub fn generate_new_keys(&self, system: &ClockAndRandom) -> Result<(PathBuf, NodeRequest), Failure> {
-        let (next, present) = (self.pending_keys_home(), self.read_own_request()?);
+        let next = self.pending_keys_home();
+        let present = self.read_own_request()?;
         if !self.has_joined() {
             return Err(Failure::failed(msg!("node-not-joined", path = self.0.display()))
                 .or_hint(msg!("hint-node-keys-already-new")));
@@ -261,7 +262,8 @@ impl NodeHome {
     /// renew certificates with.
     pub fn import_keys(&self, file: &Path) -> Result<(), Failure> {
         let mut config = self.read_raw_config()?;
-        let (request, key) = (self.read_own_request()?, self.ensure_receiver_key()?);
+        let request = self.read_own_request()?;
+        let key = self.ensure_receiver_key()?;
         if LetterKind::RenewalKey.matches_file(file) {
             self.write_renewal_key(&RenewalKey::read(file, &request, &key)?.0, &mut config)?;
         } else {
@@ -384,7 +386,8 @@ impl NodeHome {
         if number == 0 {
             return Ok(());
         }
-        let (node, home) = (NodeId(number), self.0.display());
+        let node = NodeId(number);
+        let home = self.0.display();
         Err(Failure::failed(msg!("node-already-joined", path = home, node)).or_hint(msg!("hint-other-folder-for-node")))
     }
 
@@ -484,7 +487,8 @@ pub fn rename_aside(path: &Path, before: &str) -> Result<(), Failure> {
 
 /// The marker of a node's disk in this cluster.
 pub fn build_disk_marker(genesis: &Genesis, node: NodeId, disk: DiskId) -> DiskMarker {
-    let (cluster, trial) = (genesis.create.cluster.cluster, genesis.create.cluster.trial);
+    let cluster = genesis.create.cluster.cluster;
+    let trial = genesis.create.cluster.trial;
     DiskMarker { format_version: DiskMarker::FORMAT_VERSION, cluster, node, disk, genesis: genesis.digest(), trial }
 }
 

@@ -12,7 +12,8 @@ pub fn strongest_policy_or_refuse(
     districts: &[DistrictName],
     scheme: ErasureScheme,
 ) -> Result<DurabilityPolicy, Failure> {
-    let (count, min) = (districts.len(), scheme.parity_shards() + 1);
+    let count = districts.len();
+    let min = scheme.parity_shards() + 1;
     strongest_policy(districts, scheme).ok_or_else(|| {
         Failure::usage(msg!("scheme-too-few-nodes", count, scheme)).or_hint(msg!(
             "hint-scheme-minimum-nodes",
@@ -135,8 +136,8 @@ mod tests {
     #[test]
     fn only_catalogue_nodes_vote_and_there_are_three_at_least() {
         use NodeKind::{Catalogue, Storage};
-        let (nodes, mut kinds) =
-            (parse_districts("a a b b c d"), [Storage, Catalogue, Catalogue, Storage, Storage, Catalogue]);
+        let nodes = parse_districts("a a b b c d");
+        let mut kinds = [Storage, Catalogue, Catalogue, Storage, Storage, Catalogue];
         assert_eq!(choose_first_voters(&nodes, &kinds, None).expect("three"), [1, 2, 5]);
         assert_eq!(storage_only_districts(&nodes, &kinds), [&nodes[4]]);
         assert!(choose_first_voters(&nodes, &kinds, Some(5)).is_err());

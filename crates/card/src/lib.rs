@@ -116,7 +116,8 @@ pub fn find_footage_filtered(
     proofs: Option<&str>,
     wanted: &mut dyn FnMut(&Path, &Metadata) -> bool,
 ) -> FoundFiles {
-    let (mut found, mut seen) = (FoundFiles::default(), BTreeSet::new());
+    let mut found = FoundFiles::default();
+    let mut seen = BTreeSet::new();
     let named: BTreeSet<&PathBuf> = paths.iter().collect();
     // The last is looked at first.
     let mut left: Vec<_> = paths.iter().rev().map(|path| (path.clone(), None::<String>)).collect();
@@ -124,7 +125,8 @@ pub fn find_footage_filtered(
         if !seen.insert(path.clone()) {
             continue;
         }
-        let (is_named, name) = (named.contains(&path), file_name::display_name(&path).0);
+        let is_named = named.contains(&path);
+        let name = file_name::display_name(&path).0;
         let within = format!("{}{name}", folder.as_deref().unwrap_or_default());
         // A path that was named may be a link; in a folder a link leads away from the card.
         let metadata = if is_named { fs::metadata(&path) } else { fs::symlink_metadata(&path) };
@@ -139,7 +141,8 @@ pub fn find_footage_filtered(
         }) {
             found.skipped.entry(why).or_default().push(path);
         } else if metadata.is_dir() {
-            let (mut inside, is_bin) = (Vec::new(), strongroom_media::is_recycle_bin(&name));
+            let mut inside = Vec::new();
+            let is_bin = strongroom_media::is_recycle_bin(&name);
             match append_folder_entries(&path, &mut inside) {
                 Ok(()) => {}
                 // Only root may look into `lost+found`.

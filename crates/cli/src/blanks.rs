@@ -21,7 +21,8 @@ pub(crate) async fn detect_dark_and_silent_spans(
     original: &mut OriginalDetails,
     output: Output,
 ) -> Result<(), Message> {
-    let (media_type, length_ms) = (original.media_type, original.recorded_end.ms_since(original.recorded_start));
+    let media_type = original.media_type;
+    let length_ms = original.recorded_end.ms_since(original.recorded_start);
     let Some(facts) =
         original.facts.as_mut().filter(|facts| blanks::may_have_blank_stretches(facts, media_type, length_ms))
     else {

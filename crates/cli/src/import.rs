@@ -28,11 +28,13 @@ impl Import {
         register: Register,
     ) -> Result<(), Failure> {
         let bytes = text_file::read_bytes(&self.file).map_err(Failure::file_error_mapper("read", &self.file))?;
-        let (output, unit) = (globals.output(), self.unit.as_ref().map_or("", UnitId::as_str));
+        let output = globals.output();
+        let unit = self.unit.as_ref().map_or("", UnitId::as_str);
         let meanings = parse::collect_unique_pairs(self.meanings.clone())?;
         let planned = strongroom_import::plan_rows(client, register, bytes.to_vec(), (unit, &meanings));
         let Plan { mut rows, note, unknown } = Box::pin(planned).await?;
-        let (bar, mut ended) = (output.new_count_progress_bar("rows", rows.len() as u64), Ok(()));
+        let bar = output.new_count_progress_bar("rows", rows.len() as u64);
+        let mut ended = Ok(());
         if self.apply {
             ended = Box::pin(strongroom_import::register_people_in_batches(client, &mut rows)).await;
         }

@@ -44,7 +44,8 @@ pub(crate) fn print_mapping(output: Output, layout: &Layout, unknown: &UnknownWo
 
 pub(crate) fn warn_of_unknown_words(output: Output, unknown: &UnknownWords) {
     if let Some((word, choices)) = unknown.first_key_value() {
-        let (code, words) = (choices.first().map_or("", |(code, _)| code), Joint::Comma.join(unknown.keys().take(20)));
+        let code = choices.first().map_or("", |(code, _)| code);
+        let words = Joint::Comma.join(unknown.keys().take(20));
         output.warn(msg!("hint-import-meanings", word, code, words));
     }
 }

@@ -31,7 +31,8 @@ pub(crate) fn verified_json_fields(
     trust: TrustSource,
     checkpoint: &VerifiedCheckpoint,
 ) -> Fields {
-    let (trust, policy) = (receipts::trust_level_name(trust), cell::text(checkpoint.policy_fingerprint()));
+    let trust = receipts::trust_level_name(trust);
+    let policy = cell::text(checkpoint.policy_fingerprint());
     keys![path, verified: true, kind, trust, policy, checkpoint_size: checkpoint.head().size]
 }
 

@@ -29,7 +29,8 @@ pub(crate) async fn ingest_paper(
     let at = std::fs::metadata(scan)
         .and_then(|metadata| metadata.modified())
         .map_err(Failure::file_error_mapper("read", scan))?;
-    let (at, (file_name, file_name_bytes)) = (unix_millis(at), file_name::display_name(scan));
+    let at = unix_millis(at);
+    let (file_name, file_name_bytes) = file_name::display_name(scan);
     let original = OriginalDetails {
         file_name,
         file_name_bytes,

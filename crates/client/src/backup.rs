@@ -113,7 +113,8 @@ impl Client {
         let by_age = (head.taken_at_unix_ms.saturating_sub(keep_ms), head.record_seq);
         let first_kept = previous.map_or(by_age, |previous| previous.min(by_age));
         let deleted = BackupFolder::read(folder, 0).and_then(|all| all.delete_before(first_kept));
-        let (begun_record_seq, holds_older) = (head.record_seq, deleted.is_err());
+        let begun_record_seq = head.record_seq;
+        let holds_older = deleted.is_err();
         self.ask(FinishBackupRequest { folder_id, begun_record_seq, holds_older, ..Default::default() }).await?;
         Ok(BackupResult { head, fetched_bytes: run.fetched_bytes, deleted: deleted? })
     }
@@ -137,7 +138,8 @@ impl Run<'_> {
         let mut done = lacking.iter().fold(total, |done, part| done.saturating_sub(part.size_bytes));
         for part in lacking {
             let name = part.name[..].try_into().map_err(|_| wrong())?;
-            let (mut draft, mut left) = (Draft::create(self.folder, Kind::Part, name)?, part.size_bytes);
+            let mut draft = Draft::create(self.folder, Kind::Part, name)?;
+            let mut left = part.size_bytes;
             while left > 0 {
                 let data = with_timeout(stream.message()).await?.ok_or_else(early)?.data;
                 let length = data.len() as u64;

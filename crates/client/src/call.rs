@@ -235,7 +235,8 @@ impl Client {
     /// For each known node a client that asks no other, and tries for `patience`. The node that answered last is first.
     #[must_use]
     pub fn per_node_clients(&self, patience: Duration) -> Vec<Self> {
-        let (first, count) = (self.preferred.load(Ordering::Relaxed), self.endpoint_count());
+        let first = self.preferred.load(Ordering::Relaxed);
+        let count = self.endpoint_count();
         (0..count).map(|at| Self { only: Some((first + at) % count), patience_max: patience, ..self.clone() }).collect()
     }
 
@@ -402,7 +403,8 @@ impl Client {
 
     /// The first `limit` rows of a list, page after page.
     pub async fn list<Q: Paged>(&self, mut request: Q, limit: usize) -> Result<FirstRows<Q::Row>, ClientError> {
-        let (mut rows, mut token) = (Vec::new(), Bytes::new());
+        let mut rows = Vec::new();
+        let mut token = Bytes::new();
         loop {
             let size = limit.saturating_sub(rows.len()).min(PAGE_ROWS);
             request.turn_to(u32::try_from(size).unwrap_or(u32::MAX), token);
@@ -445,7 +447,8 @@ impl Client {
     ) -> Result<Bytes, ClientError> {
         let sending = Duration::from_secs(request.len() as u64 / limits::CALL_BYTES_PER_SECOND_MIN);
         let deadline = self.inner.settings.call_deadline + sending;
-        let (handshakes, request) = (&self.inner.handshakes, &request);
+        let handshakes = &self.inner.handshakes;
+        let request = &request;
         let send = move |to: Endpoint| {
             async move {
                 let mut message = self.wrap_with_release_and_login(
@@ -616,8 +619,11 @@ impl Client {
     }
 
     fn own_certificate_fault(&self) -> Option<Message> {
-        let (facts, now) = (self.certificate().certificate_facts(), self.now());
-        let (subject, from, until) = (facts.subject, facts.not_before, facts.not_after);
+        let facts = self.certificate().certificate_facts();
+        let now = self.now();
+        let subject = facts.subject;
+        let from = facts.not_before;
+        let until = facts.not_after;
         (!(from..=until).contains(&now))
             .then(|| strongroom_types::msg!("own-certificate-not-valid-now", subject, from, until, now))
     }

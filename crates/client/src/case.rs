@@ -41,7 +41,8 @@ impl Client {
         let show = async |item_id| {
             Box::pin(self.ask(ShowItemRequest { item_id })).await.map(|shown| shown.item.unwrap_or_default())
         };
-        let (mut all, mut left_out) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut left_out = Vec::new();
         let mut sort = |one: &Item, goes_along: bool| {
             let item = hex::encode(&one.item_id);
             if one.restriction() == Some(RestrictionKind::SuspectedSecret) || one.class() == Some(Class::StateSecret) {

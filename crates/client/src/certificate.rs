@@ -36,7 +36,8 @@ impl Client {
         request: impl Fn(Bytes) -> Q,
         part: impl Fn(Q::Answer) -> (u64, Bytes, Bytes),
     ) -> Result<Vec<u8>, ClientError> {
-        let (mut file, mut token) = (Vec::new(), Bytes::new());
+        let mut file = Vec::new();
+        let mut token = Bytes::new();
         loop {
             let (offset_bytes, bytes, next) = part(Box::pin(self.ask(request(token))).await?);
             // A node of an earlier release answers from the beginning.

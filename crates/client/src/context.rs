@@ -131,8 +131,8 @@ impl Context {
         let mut context = Self::parse(&text, path)?;
         let beside = path.parent().unwrap_or_else(|| Path::new("")).join(IDENTITIES);
         for certificate in std::fs::read_dir(beside).into_iter().flatten().flatten().map(|entry| entry.path()) {
-            let (key, name) =
-                (certificate.with_extension("key"), certificate.file_stem().and_then(|name| name.to_str()));
+            let key = certificate.with_extension("key");
+            let name = certificate.file_stem().and_then(|name| name.to_str());
             if let Some(name) =
                 name.filter(|_| certificate.extension().is_some_and(|end| end == "pem") && key.is_file())
             {

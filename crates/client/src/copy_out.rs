@@ -242,8 +242,9 @@ impl Client {
         let names = state.plan_and_store_names(&begun.items)?;
         if let GrantedBy::Removal(_, Some(earlier)) = by {
             for (granted, name) in begun.items.iter().zip(&names) {
-                let (wanted, from, to) =
-                    (wanted_from_wire(granted, by.digest_kinds_to_compare())?, earlier.to_owned(), folder.join(name));
+                let wanted = wanted_from_wire(granted, by.digest_kinds_to_compare())?;
+                let from = earlier.to_owned();
+                let to = folder.join(name);
                 run_blocking(move || earlier::copy_matching_original(&from, &wanted, &to)).await??;
             }
         }
@@ -327,8 +328,10 @@ impl Client {
         progress: &mut (impl FnMut(CopyOutProgress) + Send),
     ) -> Result<(SessionId, Vec<CopiedItem>), CopyOutError> {
         let session = parse_fixed_bytes("session_id", &begun.session_id).map_err(protocol_error)?;
-        let (count, mut unreadable) = (begun.items.len(), None);
-        let (mut items, mut receipts) = (Vec::with_capacity(count), Vec::new().into_iter());
+        let count = begun.items.len();
+        let mut unreadable = None;
+        let mut items = Vec::with_capacity(count);
+        let mut receipts = Vec::new().into_iter();
         let mut writer = small::Writer::new(folder)?;
         let mut first = 0;
         while first < count {
@@ -339,9 +342,12 @@ impl Client {
             let most = if begun.receipts_left_out { receipts.len() } else { count };
             let small =
                 begun.items[first..].iter().take(most).take_while(|one| one.size_bytes <= SMALL_BYTES_MAX).count();
-            let (run, progress) = (first..first + small.max(1), Mutex::new(&mut *progress));
+            let run = first..first + small.max(1);
+            let progress = Mutex::new(&mut *progress);
             let tell = |index: usize, wanted: Wanted, done_bytes| {
-                let (item, name, total_bytes) = (wanted.item, names[index].clone(), wanted.size_bytes);
+                let item = wanted.item;
+                let name = names[index].clone();
+                let total_bytes = wanted.size_bytes;
                 (progress.lock().unwrap_or_else(PoisonError::into_inner))(CopyOutProgress {
                     item,
                     name,
@@ -351,10 +357,12 @@ impl Client {
                     total_bytes,
                 });
             };
-            let (mut fetches, is_gathered) = (Vec::new(), small > 1 && writer.is_usable());
+            let mut fetches = Vec::new();
+            let is_gathered = small > 1 && writer.is_usable();
             for index in run.clone() {
-                let (wanted, path, tell) =
-                    (wanted_from_wire(&begun.items[index], compared)?, folder.join(&names[index]), &tell);
+                let wanted = wanted_from_wire(&begun.items[index], compared)?;
+                let path = folder.join(&names[index]);
+                let tell = &tell;
                 let receipt = receipts.next().unwrap_or_else(|| begun.items[index].receipt.clone());
                 fetches.push(
                     async move {
@@ -458,7 +466,8 @@ impl State {
             return Err(CopyOutError::FolderBusy { folder: folder.to_owned() });
         }
         let taken = |found: Message| CopyOutError::FolderTaken { folder: folder.to_owned(), found };
-        let (cluster, request) = (client.cluster().to_string(), granted_by.to_owned());
+        let cluster = client.cluster().to_string();
+        let request = granted_by.to_owned();
         if let Some(bytes) = file::read_and_sync(&path).map_err(CopyOutError::file_error_mapper("read", &path))? {
             let malformed = |detail: Message| {
                 CopyOutError::file_error_mapper("understand", &path)(io::Error::new(
@@ -507,7 +516,9 @@ impl State {
 
     fn save(&self) -> Result<(), CopyOutError> {
         let Self { path, cluster, request, key, names, .. } = self;
-        let (cluster, request, names) = (cluster.clone(), request.clone(), names.clone());
+        let cluster = cluster.clone();
+        let request = request.clone();
+        let names = names.clone();
         let stored = Stored { cluster, request, key: key.to_string(), names };
         let bytes = serde_json::to_vec_pretty(&stored).expect("strings have a JSON form");
         file::replace_atomically(path, &bytes).map_err(CopyOutError::file_error_mapper("write", path))
@@ -564,7 +575,8 @@ impl Fetch<'_> {
 
     /// An earlier run finished this one.
     async fn verify_existing_file(&self, progress: &mut (impl FnMut(u64) + Send)) -> Result<(), CopyOutError> {
-        let (path, wanted) = (self.path.to_owned(), self.wanted);
+        let path = self.path.to_owned();
+        let wanted = self.wanted;
         let differs = run_blocking(move || part::describe_file_mismatch(&path, &wanted))
             .await?
             .map_err(CopyOutError::file_error_mapper("read", self.path))?;
@@ -580,7 +592,8 @@ impl Fetch<'_> {
     async fn download_and_verify(&self, progress: &mut (impl FnMut(u64) + Send)) -> Result<(), CopyOutError> {
         let part_path = file::with_suffix(self.path, PART_ENDING);
         let writing = || CopyOutError::file_error_mapper("write", &part_path);
-        let (open_path, wanted) = (part_path.clone(), self.wanted);
+        let open_path = part_path.clone();
+        let wanted = self.wanted;
         let part = run_blocking(move || Part::open(&open_path, &wanted)).await?.map_err(writing())?;
         let here = part.written_bytes();
         let (pieces, to_write) = mpsc::channel(PIECES_AHEAD);

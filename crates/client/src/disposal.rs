@@ -25,7 +25,8 @@ impl Client {
         found: impl Fn(usize) + Send,
     ) -> Result<Vec<PlannedItem>, ClientError> {
         let page_size = u32::try_from(limits::DISPOSAL_ITEMS_MAX).expect("small");
-        let (mut planned, mut request) = (Vec::new(), request!(PlanDisposalRequest { due, page_size }));
+        let mut planned = Vec::new();
+        let mut request = request!(PlanDisposalRequest { due, page_size });
         loop {
             let page = self.ask(request.clone()).await?;
             planned.extend(page.items);
@@ -45,7 +46,8 @@ impl Client {
         proposed: impl Fn(usize) + Send,
     ) -> Result<Disposal, ClientError> {
         const BATCH: usize = limits::DISPOSAL_ITEMS_MAX;
-        let (count, max) = (asked.items.len(), BATCH * limits::SERIES_BATCHES_MAX);
+        let count = asked.items.len();
+        let max = BATCH * limits::SERIES_BATCHES_MAX;
         if count > max {
             return Err(ClientError::Refused(Refusal::invalid(msg!("batch-item-count-invalid", max, count))));
         }
@@ -55,13 +57,16 @@ impl Client {
             return if is_added { require_series(answer) } else { Ok(answer) };
         }
         let mut series = Disposal { disposal_id: asked.series_id, ..Disposal::default() };
-        let (mut done, mut took) = (0, Duration::ZERO);
+        let mut done = 0;
+        let mut took = Duration::ZERO;
         while done < count {
             let items = &asked.items[done..][..next_batch_size(count - done, series.batch_count as usize)];
             // Other commands get half of the time.
             sleep(took.min(PAUSE_MAX)).await;
             let size = items.len();
-            let (items, basis, series_id) = (items.to_vec(), asked.basis.clone(), series.disposal_id.clone());
+            let items = items.to_vec();
+            let basis = asked.basis.clone();
+            let series_id = series.disposal_id.clone();
             let request =
                 request!(ProposeDisposalRequest { items, basis, opens_series: series_id.is_empty(), series_id });
             let began = Instant::now();
@@ -110,7 +115,8 @@ mod tests {
     #[test]
     fn a_series_takes_all_that_its_batches_can_hold_and_small_batches_while_it_has_room() {
         for (items, before) in [(100_000, 0), (2_000_000, 0), (1_500_000, 0), (250_000, 1250), (250_000, 1750)] {
-            let (mut left, mut batch_count) = (items, before);
+            let mut left = items;
+            let mut batch_count = before;
             while left > 0 {
                 left -= next_batch_size(left, batch_count);
                 batch_count += 1;

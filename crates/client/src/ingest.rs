@@ -494,7 +494,8 @@ impl Ingest<'_> {
     }
 
     async fn store_receipt(&self, facts: &ReceiptFacts, receipt: Bytes) -> Result<Option<PathBuf>, IngestError> {
-        let (item, blake3) = (facts.item, facts.blake3);
+        let item = facts.item;
+        let blake3 = facts.blake3;
         // The receipt of a lost item may be in the way, where the station does not remember that item.
         let there = self
             .run_on_file_thread(move |places| {
@@ -546,13 +547,15 @@ impl Ingest<'_> {
         name: &EntryName,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<IngestedItem, IngestError> {
-        let (known_as, description) = (name.clone(), station::description_digest(self.original));
+        let known_as = name.clone();
+        let description = station::description_digest(self.original);
         let begun = self
             .run_on_file_thread(move |places| places.station.resume_or_begin_upload(&known_as, description))
             .await?;
         let done = match self.upload_and_store_receipt(name, &begun, progress).await {
             Err(error) if (begun.continued && error.is_from_stale_upload()) || error.is_lost_upload() => {
-                let (known_as, description) = (name.clone(), station::description_digest(self.original));
+                let known_as = name.clone();
+                let description = station::description_digest(self.original);
                 let anew = self
                     .run_on_file_thread(move |places| places.station.begin_new_upload(&known_as, description))
                     .await?;

@@ -94,7 +94,8 @@ impl Client {
     async fn fetch_cross_checked_text(&self, ask: &Asking<'_>) -> Result<AgreedDecisionText, ClientError> {
         let mut nodes = self.per_node_clients(NODE_TIMEOUT).into_iter();
         let mut asked = FuturesUnordered::new();
-        let (mut agreed, mut failure) = (None::<AgreedDecisionText>, None);
+        let mut agreed = None::<AgreedDecisionText>;
+        let mut failure = None;
         loop {
             while asked.len() < ASKED_AT_ONCE
                 && let Some(node) = nodes.next()
@@ -132,7 +133,8 @@ impl Client {
 
     /// Whether the caller can sign `assent` where they are, and at which consoles it can be signed.
     pub async fn fetch_signing_options(&self, assent: &DecisionText) -> Result<PlanSigningResponse, ClientError> {
-        let (act, subject) = (assent.act().to_owned(), assent.subject().to_owned());
+        let act = assent.act().to_owned();
+        let subject = assent.subject().to_owned();
         self.ask(PlanSigningRequest { act, subject, roles: assent.role_line_values() }).await
     }
 

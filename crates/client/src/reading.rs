@@ -43,7 +43,8 @@ impl RangeReader {
     /// The next bytes; none at the end of the range. Fails if no node sends a byte for too long.
     pub async fn next(&mut self) -> Result<Option<Bytes>, ClientError> {
         let mut attempts = Attempts::new(STALL_TIMEOUT, 1);
-        let (mut is_reassured, mut has_failed) = (false, false);
+        let mut is_reassured = false;
+        let mut has_failed = false;
         while !self.left.is_empty() {
             let (endpoint, mut stream) = match self.stream.take() {
                 Some(open) => open,
@@ -96,7 +97,8 @@ impl RangeReader {
     }
 
     fn accept_piece(&mut self, message: ReadResponse) -> Result<Bytes, ClientError> {
-        let (at, length) = (self.left.start, message.data.len() as u64);
+        let at = self.left.start;
+        let length = message.data.len() as u64;
         if message.offset_bytes != at || length > self.left.end - at {
             let detail = msg!("read-offset-mismatch", length, offset = message.offset_bytes, expected_offset = at);
             return Err(ClientError::protocol(detail));

@@ -357,7 +357,8 @@ impl Fake {
         };
         let (mut bytes, cut) = {
             let mut state = self.lock_state();
-            let (cut, sealed) = (state.cut_uploads.pop_front(), state.sealed_meanwhile.take());
+            let cut = state.cut_uploads.pop_front();
+            let sealed = state.sealed_meanwhile.take();
             let upload = find_upload(&mut state, &header.item_id)?;
             if let Some(bytes) = sealed {
                 (upload.bytes, upload.sealed) = (bytes, true);

@@ -108,7 +108,9 @@ mod tests {
     use crate::testing::pseudorandom_bytes;
 
     fn chunks_of(original: &Bytes, piece_sizes: impl Iterator<Item = usize>) -> Vec<PlainChunk> {
-        let (mut chunker, mut chunks, mut at) = (Chunker::new(), Vec::new(), 0);
+        let mut chunker = Chunker::new();
+        let mut chunks = Vec::new();
+        let mut at = 0;
         for size in piece_sizes {
             let end = (at + size).min(original.len());
             chunks.extend(chunker.push(original.slice(at..end)));

@@ -36,7 +36,8 @@ impl Cipher {
 
     /// Encrypts in place and gives the tag. A nonce is never used twice with a key.
     pub(crate) fn encrypt_in_place(&self, nonce: [u8; 12], data: &[u8; 32], bytes: &mut [u8]) -> [u8; 16] {
-        let (sealed, aad) = ("a chunk is far below what GCM takes", data);
+        let sealed = "a chunk is far below what GCM takes";
+        let aad = data;
         let tag = match self {
             Self::Aws(key) => key
                 .seal_in_place_separate_tag(aws::Nonce::assume_unique_for_key(nonce), aws::Aad::from(aad), bytes)
@@ -105,10 +106,12 @@ fn decrypt_pieces_streaming(
     // GCM's sizes. GCM writes as many bytes as it reads, and none for associated data or at the end. So `end` stays
     // within the capacity, and all of it is written before `set_len`.
     unsafe {
-        let (context, mut end) = (sys::EVP_CIPHER_CTX_new(), plain.as_mut_ptr());
+        let context = sys::EVP_CIPHER_CTX_new();
+        let mut end = plain.as_mut_ptr();
         assert!(!context.is_null(), "out of memory");
         let update = |to: *mut u8, from: &[u8]| {
-            let (length, mut done) = (c_int::try_from(from.len()).expect("a chunk is small"), 0);
+            let length = c_int::try_from(from.len()).expect("a chunk is small");
+            let mut done = 0;
             sys::EVP_DecryptUpdate(context, to, &raw mut done, from.as_ptr(), length) == 1 && done == length
         };
         let gcm = sys::EVP_aes_256_gcm();
@@ -135,7 +138,9 @@ mod tests {
 
     #[test]
     fn pieces_open_wherever_they_are_cut_and_only_if_all_is_authentic() {
-        let (secret, nonce, data) = ([5; 32], [6; 12], [7; 32]);
+        let secret = [5; 32];
+        let nonce = [6; 12];
+        let data = [7; 32];
         let plain: Vec<u8> = (0..251).cycle().take(7001).collect();
         let mut sealed = plain.clone();
         let tag = Cipher::with_ring(&secret).encrypt_in_place(nonce, &data, &mut sealed);
@@ -146,7 +151,8 @@ mod tests {
             let cut =
                 |all: &[u8]| all.chunks(size).map(Bytes::copy_from_slice).chain([Bytes::new()]).collect::<Vec<_>>();
             assert_eq!(open(&secret, nonce, &data, tag, &cut(&sealed)).ok().as_ref(), Some(&plain));
-            let (mut spoilt, mut other_tag) = (sealed.clone(), tag);
+            let mut spoilt = sealed.clone();
+            let mut other_tag = tag;
             spoilt[size - 1] ^= 1;
             other_tag[15] ^= 1;
             assert!(open(&secret, nonce, &data, tag, &cut(&spoilt)).is_err());
@@ -158,9 +164,12 @@ mod tests {
 
     #[test]
     fn what_either_library_seals_the_other_opens() {
-        let (secret, nonce, data) = ([5; 32], [6; 12], [7; 32]);
+        let secret = [5; 32];
+        let nonce = [6; 12];
+        let data = [7; 32];
         let plain: Vec<u8> = (0..70_001_u32).map(|n| u8::try_from(n % 251).expect("small")).collect();
-        let (aws, ring) = (Cipher::with_aws_lc(&secret), Cipher::with_ring(&secret));
+        let aws = Cipher::with_aws_lc(&secret);
+        let ring = Cipher::with_ring(&secret);
         for (one, other) in [(&aws, &ring), (&ring, &aws)] {
             let mut bytes = plain.clone();
             let tag = one.encrypt_in_place(nonce, &data, &mut bytes);

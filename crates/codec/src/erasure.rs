@@ -84,7 +84,8 @@ pub(crate) fn encode_padded(scheme: ErasureScheme, padded: &Bytes, sealed_bytes:
 #[must_use]
 pub fn encode_shard(scheme: ErasureScheme, sealed: &Bytes, index: ShardIndex) -> Bytes {
     assert!(!sealed.is_empty(), "no chunk is empty");
-    let (index, shard_bytes) = (usize::from(index.0), scheme.shard_bytes(sealed.len()));
+    let index = usize::from(index.0);
+    let shard_bytes = scheme.shard_bytes(sealed.len());
     assert!(index < scheme.total_shards(), "{scheme} has no shard {index}");
     let Some(parity) = index.checked_sub(scheme.data_shards()) else {
         return cut_shard(sealed, index * shard_bytes, shard_bytes);

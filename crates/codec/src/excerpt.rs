@@ -18,7 +18,8 @@ use crate::seal::{GcmTag, TAG_BYTES};
 #[must_use]
 pub fn shard_excerpt(slot: ShardIndex, shard: &[u8], sealed_bytes: usize) -> Vec<u8> {
     let own = slot_range(usize::from(slot.0), shard.len(), sealed_bytes);
-    let (mut excerpt, mut open) = (Vec::new(), Vec::new());
+    let mut excerpt = Vec::new();
+    let mut open = Vec::new();
     open.push(0..sealed_bytes.saturating_add(TAG_BYTES));
     while let Some(node) = open.pop() {
         let Some(part) = overlap(&node, &own) else { continue };
@@ -44,7 +45,8 @@ pub fn chunk_digest_from_excerpts(
 ) -> Option<ChunkDigest> {
     let spans = (0..).map(|slot| slot_range(slot, scheme.shard_bytes(sealed_bytes), sealed_bytes));
     let shards = spans.zip(excerpts.get(..scheme.data_shards())?.iter().copied()).collect();
-    let (mut reader, root) = (Reader { shards, tag, sealed_bytes }, 0..sealed_bytes + TAG_BYTES);
+    let mut reader = Reader { shards, tag, sealed_bytes };
+    let root = 0..sealed_bytes + TAG_BYTES;
     let name = match child_ranges(&root) {
         Some([left, right]) => hazmat::merge_subtrees_root(
             &reader.compute_node_chaining_value(&left)?,
@@ -152,7 +154,8 @@ mod tests {
 
     #[test]
     fn an_excerpt_that_is_changed_cut_or_out_of_place_gives_no_such_name() {
-        let (scheme, sealed) = (ErasureScheme::new(3, 2).expect("a scheme"), pseudorandom_ciphertext(100_000));
+        let scheme = ErasureScheme::new(3, 2).expect("a scheme");
+        let sealed = pseudorandom_ciphertext(100_000);
         let spoilers: [fn(&mut Vec<Vec<u8>>); 5] = [
             |all| all[0][0] ^= 1,
             |all| all[1].push(0),

@@ -74,7 +74,8 @@ fn check_share_format(letters: &str) -> Result<(), PageError> {
         return Err(PageError::Groups { found });
     }
     for (at, (digits, needed)) in letters.split('-').skip(GROUPS_BEFORE_DIGITS).zip(DIGITS).enumerate() {
-        let (group, found) = (at + GROUPS_BEFORE_DIGITS + 1, digits.chars().count());
+        let group = at + GROUPS_BEFORE_DIGITS + 1;
+        let found = digits.chars().count();
         if let Some(at) = digits.chars().position(|digit| !digit.is_ascii_hexdigit()) {
             return Err(PageError::NoDigit { group, digit: at + 1 });
         }
@@ -98,7 +99,8 @@ fn find_typo(letters: &str) -> Option<PageError> {
             continue;
         }
         let before = &letters[..at];
-        let (group, digit) = (before.split('-').count(), at - before.rfind('-').map_or(0, |dash| dash + 1) + 1);
+        let group = before.split('-').count();
+        let digit = at - before.rfind('-').map_or(0, |dash| dash + 1) + 1;
         for other in *b"0123456789abcdef" {
             tried[at] = other;
             if fits(&tried) {

@@ -261,7 +261,8 @@ mod tests {
             first.update(&bytes[..split]);
             let stored = minicbor::to_vec(first.midstate().expect("between blocks")).expect("encodes");
             let mut second = Sha256Stream::resume(minicbor::decode(&stored).expect("decodes"));
-            let (mut rest, mut sizes) = (&bytes[split..], pieces.into_iter().cycle());
+            let mut rest = &bytes[split..];
+            let mut sizes = pieces.into_iter().cycle();
             while !rest.is_empty() {
                 let (piece, later) = rest.split_at(sizes.next().expect("cycles").min(rest.len()));
                 second.update(piece);

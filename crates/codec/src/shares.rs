@@ -194,7 +194,8 @@ fn parse_share_and_checksum(letters: &str) -> Option<(Share, [u8; 4])> {
         value: [0; KEY_BYTES],
     };
     let digits = Zeroizing::new(value.replace('-', ""));
-    let (mut kek_bytes, mut checksum_bytes) = ([0; 8], [0; 4]);
+    let mut kek_bytes = [0; 8];
+    let mut checksum_bytes = [0; 4];
     hex::decode_to_slice(kek, &mut kek_bytes).ok()?;
     hex::decode_to_slice(digits.as_bytes(), &mut share.value).ok()?;
     hex::decode_to_slice(checksum, &mut checksum_bytes).ok()?;
@@ -284,7 +285,9 @@ fn interpolate(shares: &[Share], x: u8) -> Zeroizing<[u8; KEY_BYTES]> {
 
 /// Product in GF(2⁸) modulo x⁸ + x⁴ + x³ + x + 1, by eight steps whatever the factors.
 const fn gf256_multiply(a: u8, b: u8) -> u8 {
-    let (mut product, mut shifted, mut rest) = (0, a, b);
+    let mut product = 0;
+    let mut shifted = a;
+    let mut rest = b;
     let mut step = 0;
     while step < 8 {
         // 0xff where the lowest bit of `rest` is set; 0xff where `shifted` overflows.
@@ -298,7 +301,8 @@ const fn gf256_multiply(a: u8, b: u8) -> u8 {
 
 /// a²⁵⁴, which is 1/a (and 0 for 0).
 const fn gf256_inverse(a: u8) -> u8 {
-    let (mut power, mut square) = (1, a);
+    let mut power = 1;
+    let mut square = a;
     let mut step = 0;
     while step < 7 {
         square = gf256_multiply(square, square);

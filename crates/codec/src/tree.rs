@@ -95,7 +95,8 @@ pub fn verify_chunk_hash(
 
 /// Merges the values of all chunks, in order, into the digest of the original.
 pub fn item_digest(values: &[SubtreeValue], size_bytes: u64) -> Result<ItemDigest, TreeError> {
-    let (expected, found) = (chunk_count(size_bytes), values.len() as u64);
+    let expected = chunk_count(size_bytes);
+    let found = values.len() as u64;
     if expected != found {
         return Err(TreeError::WrongCount { size_bytes, expected, found });
     }

@@ -121,7 +121,8 @@ pub(crate) fn filter_row(v: &PageRequest, fields: Vec<Field>) -> Markup {
 
 impl Field {
     fn new(name: &str, label: &str, input: Input) -> Self {
-        let (name, label) = (name.to_owned(), label.to_owned());
+        let name = name.to_owned();
+        let label = label.to_owned();
         Self {
             name,
             label,

@@ -18,7 +18,8 @@ pub(crate) fn render_page_response(v: &PageRequest, page: &Page, inbox_count: us
     if is_done {
         v.set_cookie(guard::DONE, "");
     }
-    let (is_inside, has_pictures) = (!v.me.name.is_empty(), v.lock_notes().has_pictures);
+    let is_inside = !v.me.name.is_empty();
+    let has_pictures = v.lock_notes().has_pictures;
     let whole = html! {
         (DOCTYPE)
         html.large[is_large_text(v)] lang=(v.translate("layout-en")) {

@@ -170,7 +170,8 @@ pub(crate) fn missing_request_param_name(v: &PageRequest, address: &str) -> Opti
 }
 
 fn has_copy_or_export_begun(v: &PageRequest, work: Work, request: &str) -> bool {
-    let (person, workshop) = (&v.me.name, &v.console.workshop);
+    let person = &v.me.name;
+    let workshop = &v.console.workshop;
     match work {
         Work::Copy => v
             .console

@@ -239,7 +239,8 @@ impl PageRequest {
             guard::AGAIN | guard::LEAVE => "; Max-Age=43200",
             _ => "",
         };
-        let (name, secure) = (site.cookie_name(name), if site.is_secure { "; Secure" } else { "" });
+        let name = site.cookie_name(name);
+        let secure = if site.is_secure { "; Secure" } else { "" };
         self.lock_notes().cookies.push(format!("{name}={value}; Path=/; HttpOnly; SameSite=Strict{secure}{age}"));
     }
 

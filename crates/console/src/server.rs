@@ -54,7 +54,9 @@ pub(crate) fn tls_acceptor(certificate: Arc<CertificateFiles>) -> Result<TlsAcce
 /// Serves for ever. The connections end when this is dropped.
 pub(crate) async fn serve(console: &Arc<Console>, listener: TcpListener, tls: Option<TlsAcceptor>) {
     let stranger = Once::new();
-    let (mut connections, mut seats, requests) = (JoinSet::new(), Seats::default(), Arc::<Mutex<Seats>>::default());
+    let mut connections = JoinSet::new();
+    let mut seats = Seats::default();
+    let requests = Arc::<Mutex<Seats>>::default();
     loop {
         tokio::select! {
             Some(_) = connections.join_next() => {}

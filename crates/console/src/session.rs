@@ -114,7 +114,8 @@ impl Sessions {
 
     /// Notes a request. False if the login has ended here.
     pub(crate) fn refresh_login_if_open(&self, token: &LoginToken, sender: Sender) -> bool {
-        let (mut remembered, now) = (self.lock(), Instant::now());
+        let mut remembered = self.lock();
+        let now = Instant::now();
         let end = now + remembered.idle.unwrap_or(IDLE_DEFAULT);
         let login = remembered.logins.entry(token.clone()).or_insert(Login { last_request: now, end });
         let is_open = now < login.end;
@@ -233,7 +234,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_login_ends_after_the_idle_timeout_and_stays_ended() {
         for (setting, limit) in [(0, 30), (5, 5), (120, 120)] {
-            let (sessions, token) = (Sessions::default(), LoginToken::generate());
+            let sessions = Sessions::default();
+            let token = LoginToken::generate();
             sessions.update_idle_timeout(setting);
             for (silent_minutes, is_open) in
                 [(0, true), (limit - 1, true), (limit - 1, true), (limit, false), (0, false)]
@@ -250,7 +252,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_shorter_timeout_ends_an_idle_login_and_a_longer_one_does_not_open_it_again() {
-        let (sessions, token) = (Sessions::default(), LoginToken::generate());
+        let sessions = Sessions::default();
+        let token = LoginToken::generate();
         sessions.update_idle_timeout(120);
         assert!(sessions.refresh_login_if_open(&token, Sender::Person));
         tokio::time::advance(Duration::from_secs(6 * 60)).await;

@@ -110,7 +110,8 @@ impl Signing {
         let text = Text::from_assent(v, assent);
         let items = v.fetch_items_for_cards(&signed_item_ids(assent)).await;
         let cases = item_cases_html(v, &items).await;
-        let (matter, told) = (decision_digest(assent), signing::explain_effect(&text.text));
+        let matter = decision_digest(assent);
+        let told = signing::explain_effect(&text.text);
         let fields = html! {
             @for (name, value) in v.input.iter().filter(|(name, _)| !name.starts_with('_')) {
                 input type="hidden" name=(name) value=(value);
@@ -195,7 +196,8 @@ pub(crate) struct Text {
 
 impl Text {
     pub(crate) fn from_assent(v: &PageRequest, assent: &DecisionText) -> Self {
-        let (key, time) = (guard::random_token().parse().expect("hexadecimal digits are a name"), v.client.now());
+        let key = guard::random_token().parse().expect("hexadecimal digits are a name");
+        let time = v.client.now();
         Self { text: assent.render_for_signing(v.client.cluster(), &key, time), key, time }
     }
 

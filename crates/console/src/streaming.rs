@@ -54,7 +54,8 @@ pub(crate) async fn read_range_as_body(
     });
     let mut digest = (range == (0..viewing.items[index].size_bytes)).then(|| Context::new(&SHA256));
     // A player at the masking desk saves nothing.
-    let (mut at, is_saved) = (range.start, v.header("sec-fetch-dest") != "video");
+    let mut at = range.start;
+    let is_saved = v.header("sec-fetch-dest") != "video";
     let mut checked = move |piece: bytes::Bytes| {
         let granted = &viewing.items[index];
         at += piece.len() as u64;

@@ -175,8 +175,8 @@ impl PageRequest {
     pub(crate) async fn people_choices(&self, roles: &[Role]) -> Choices {
         let fits = |person: &Person| roles.is_empty() || session::has_any_role(person, roles);
         let choice = |person: Person| {
-            let (name, roles) =
-                (person.principal_id, self.join_words(person.roles.iter().map(|role| self.role_display_name(role))));
+            let name = person.principal_id;
+            let roles = self.join_words(person.roles.iter().map(|role| self.role_display_name(role)));
             (name.clone(), t!(self, "ui-name-roles", name, roles))
         };
         self.fetch_people_or_none().await.into_iter().filter(fits).map(choice).collect()

@@ -164,7 +164,8 @@ impl Viewings {
 
     /// While the cluster does not answer, the session stays and is tried again.
     pub(crate) async fn end_session(&self, viewing: Arc<Viewing>) {
-        let (session_id, complete) = (viewing.session.into(), viewing.purpose == Purpose::View);
+        let session_id = viewing.session.into();
+        let complete = viewing.purpose == Purpose::View;
         match viewing.client.ask(EndSessionRequest { session_id, complete, ..Default::default() }).await {
             Err(error) if error.refusal().is_none_or(|refusal| refusal.reason.kind() == ErrorKind::TryAgain) => {}
             Ok(_) | Err(_) => self.forget_session(viewing.session),

@@ -148,7 +148,8 @@ impl Workshop {
         if jobs.get(&package.to).is_some_and(|job| lock(&job.told).is_running) {
             return Ok(());
         }
-        let (job, make) = (Job::new(lang), Arc::clone(&self.make));
+        let job = Job::new(lang);
+        let make = Arc::clone(&self.make);
         jobs.insert(package.to.clone(), job.clone());
         // Not a blocking task of the runtime: a console that stops would wait for it.
         let runtime = tokio::runtime::Handle::current();
@@ -205,7 +206,8 @@ impl Workshop {
     }
 
     async fn report_copies_and_obey_orders(&self, console: &Client) -> Result<(), Failure> {
-        let (mut register, failed) = (self.register.lock().await, || Failure::file_error_mapper("read", &self.top));
+        let mut register = self.register.lock().await;
+        let failed = || Failure::file_error_mapper("read", &self.top);
         let register = match &mut *register {
             Some(register) => register,
             none => none.insert(HeldCopiesReporter::open(&self.top).map_err(failed())?),
@@ -286,7 +288,8 @@ impl Reporter for Job {
     }
 
     fn bytes(&self, name: &str, total: u64) -> Progress {
-        let (shared, mut told) = (Arc::clone(&self.told), lock(&self.told));
+        let shared = Arc::clone(&self.told);
+        let mut told = lock(&self.told);
         (told.step, told.done, told.total) = (name.to_owned(), 0, total);
         Progress::new(move |done| lock(&shared).done = done)
     }
@@ -317,10 +320,8 @@ mod tests {
     fn a_sweep_erases_the_work_that_a_crash_left_and_no_other() {
         let top = tempfile::tempdir().expect("a folder");
         let workshop = Workshop::new(top.path().to_owned(), Arc::new(|_, _, _, _| Ok(Vec::new())));
-        let (at_work, left) = (
-            workshop.create_scratch_folder().expect("a folder"),
-            workshop.create_scratch_folder().expect("a folder").folder.keep(),
-        );
+        let at_work = workshop.create_scratch_folder().expect("a folder");
+        let left = workshop.create_scratch_folder().expect("a folder").folder.keep();
         workshop.delete_stale_folders();
         assert!(at_work.path().exists() && !left.exists());
     }

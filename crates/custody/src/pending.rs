@@ -227,7 +227,8 @@ pub(crate) fn affected_rows(
     before: &dyn Rows,
     changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>,
 ) -> Result<Touched, RowError> {
-    let (mut touched, mut items) = (Touched::default(), BTreeSet::<[u8; 16]>::new());
+    let mut touched = Touched::default();
+    let mut items = BTreeSet::<[u8; 16]>::new();
     for ((table, key), value) in changes {
         if [ITEMS.id, ITEM_TIMES.id].contains(table) {
             items.extend(key.first_chunk());

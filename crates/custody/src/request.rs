@@ -313,7 +313,9 @@ fn close_and_record(
 
 /// Notes a step under the record that comes next.
 pub(crate) fn add_history_step(decision: &Decision<'_>, row: &mut RequestRow, act: Act) {
-    let (by, at, seq) = (decision.calling_principal(), decision.wall, decision.next_seq());
+    let by = decision.calling_principal();
+    let at = decision.wall;
+    let seq = decision.next_seq();
     row.steps.push(RequestHistoryEntry { act, by, at, seq, item: None });
 }
 

@@ -120,7 +120,8 @@ pub fn find_items(rows: &dyn Rows, who: &PrincipalRow, query: &Query, page: Page
     let mut lists = search.posting_lists(rows, at, page)?;
     let mut cards = Merge::new(CARDS.id);
     search.units.iter().for_each(|unit| cards.add_range(unit, at));
-    let (rows, mut found) = (&Meter::new(rows), ResultPage::default());
+    let rows = &Meter::new(rows);
+    let mut found = ResultPage::default();
     loop {
         let next = if lists.is_empty() {
             search.next_card(rows, &mut cards, at)
@@ -251,10 +252,8 @@ pub(crate) fn items_with_user_name(
     limit: usize,
 ) -> Result<Vec<ItemId>, RowError> {
     let term = TermDigest::for_substring_searchable_text(&words::truncated_search_text(Field::User, name).text);
-    let (first, end) = (
-        (term, IndexPosition::first_at_instant(to)).to_bytes(),
-        (term, IndexPosition::first_at_instant(from)).to_bytes(),
-    );
+    let first = (term, IndexPosition::first_at_instant(to)).to_bytes();
+    let end = (term, IndexPosition::first_at_instant(from)).to_bytes();
     let mut items = Vec::new();
     for (key, unit) in rows.scan(POSTINGS.id, &first, Bound::Excluded(&end), limit)? {
         let Some(position) = IndexPosition::from_key_end(&key) else { continue };
@@ -266,7 +265,8 @@ pub(crate) fn items_with_user_name(
 /// The items that have this file name, or whose id begins with it; some others too, if the name is long or differs only in case.
 /// None if they are more than a page, or not all items are filed yet.
 pub fn items_by_file_name_or_id(rows: &dyn Rows, name: &str) -> Result<Option<Vec<ItemId>>, RowError> {
-    let (max, mut items) = (limits::PAGE_ROWS_MAX, Vec::new());
+    let max = limits::PAGE_ROWS_MAX;
+    let mut items = Vec::new();
     for (key, unit) in POSTINGS.scan(
         rows,
         &TermDigest::for_exact_match_text(&words::truncated_search_text(Field::File, name).text),
@@ -325,7 +325,8 @@ impl Search<'_> {
         }
         let mut open: Vec<_> =
             self.words.iter().map(|one| (one, list_of(TermDigest::for_exact_match_text(&one.word.text())))).collect();
-        let (rows, mut after) = (&Meter::new(rows), None::<Vec<u8>>);
+        let rows = &Meter::new(rows);
+        let mut after = None::<Vec<u8>>;
         while !open.is_empty() {
             let mut texts = TEXTS.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
             for text in texts.iter().filter_map(|(text, ())| str::from_utf8(text).ok()) {
@@ -366,7 +367,8 @@ impl Search<'_> {
 
     /// The cards from the period's first day to that of `last`. It stops counting above `max`.
     fn count_cards_until_day(&self, rows: &dyn Rows, last: UnixMillis, max: u64) -> Result<u64, RowError> {
-        let (first, mut count) = (self.query.period.from.map_or(UnixMillis(i64::MIN), start_of_beijing_day), 0);
+        let first = self.query.period.from.map_or(UnixMillis(i64::MIN), start_of_beijing_day);
+        let mut count = 0;
         for unit in &self.units {
             count += read_day_counts(rows, unit, [first, last])?.iter().map(|(_, items)| items).sum::<u64>();
             if count > max {
@@ -395,7 +397,8 @@ impl Search<'_> {
     ) -> Result<Option<(IndexPosition, Seen)>, RowError> {
         let Some((first, others)) = lists.split_first_mut() else { return Ok(None) };
         let Some(head) = first.seek_first_row(rows, at)? else { return Ok(None) };
-        let (position, unit) = (head.position, POSTINGS.decode(head.value)?);
+        let position = head.position;
+        let unit = POSTINGS.decode(head.value)?;
         for other in others {
             let there = other.seek_first_row(rows, position)?.map(|head| head.position);
             if there != Some(position) {
@@ -424,7 +427,8 @@ impl Search<'_> {
         if card.guarded && !keeping::may_see_restricted_text(self.who) {
             card.lines.retain(|line| line.field.is_shown_when_restricted());
         }
-        let (query, me) = (self.query, &self.who.id);
+        let query = self.query;
+        let me = &self.who.id;
         let has = |field, text: &str| card.field_texts(field).any(|own| own == text);
         let fits = query.device.as_ref().is_none_or(|device| has(Field::Device, device.as_str()))
             && query.case.as_ref().is_none_or(|case| has(Field::Case, case.as_str()))

@@ -94,7 +94,8 @@ fn delay_case_binding(decision: &mut Decision<'_>) -> Result<(), Stop> {
 
 /// The recordings that could not be bound, and that a person has now bound or unrestricted, or whose case is open again.
 fn items_whose_binding_block_ended(decision: &Decision<'_>) -> Result<Vec<ItemId>, Stop> {
-    let (rows, mut items) = (&*decision.rows, Vec::new());
+    let rows = &*decision.rows;
+    let mut items = Vec::new();
     let is_unbound = |doubt: &DoubtRow| [Doubt::Restricted, Doubt::CaseEnded, Doubt::Refused].contains(&doubt.why);
     for record in
         decision.records.iter().filter(|it| it.refused.is_none() && decision.rules.protects_whole_recordings())

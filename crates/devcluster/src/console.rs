@@ -77,7 +77,8 @@ pub async fn start_consoles(cluster: &DevFolder, passphrase: &AskPassphrase<'_>)
 }
 
 async fn certify_and_register(cluster: &DevFolder, name: &str, passphrase: &AskPassphrase<'_>) -> Result<(), Failure> {
-    let (root, (entry, files)) = (cluster.root(), welcome::context_identity_entry(name));
+    let root = cluster.root();
+    let (entry, files) = welcome::context_identity_entry(name);
     let certificate = root.join(&files.certificate);
     if !certificate.exists() {
         let authority = load_authority(&root.join("pki"), AuthorityKind::Client, passphrase)?;
@@ -90,7 +91,8 @@ async fn certify_and_register(cluster: &DevFolder, name: &str, passphrase: &AskP
     let security = Client::connect(&cluster.load_context()?, Some("security"))?;
     if security.ask(ListPrincipalsRequest {}).await?.principals.iter().all(|known| known.principal_id != name) {
         let certificate = fs::read(&certificate).map_err(Failure::file_error_mapper("read", &certificate))?.into();
-        let (principal_id, roles) = (name.to_owned(), vec![Role::Console.name().to_owned()]);
+        let principal_id = name.to_owned();
+        let roles = vec![Role::Console.name().to_owned()];
         security
             .sign_and_ask(RegisterPrincipalRequest { principal_id, certificate, roles, ..Default::default() })
             .await?;
@@ -106,7 +108,8 @@ async fn set_console_list_if_empty(cluster: &DevFolder) -> Result<(), Failure> {
         let client = Client::connect(&context, Some(signer))?;
         let known = client.ask(ShowConsolesRequest {}).await?;
         if known.consoles.is_empty() && known.proposed_by != signer {
-            let (rp_id, consoles) = ("localhost".to_owned(), all_consoles(cluster).map(listed).collect());
+            let rp_id = "localhost".to_owned();
+            let consoles = all_consoles(cluster).map(listed).collect();
             client.sign_and_ask(SetConsolesRequest { rp_id, consoles, ..Default::default() }).await?;
         }
     }
@@ -124,8 +127,8 @@ impl ConsoleFolder {
         let request = format!("GET / HTTP/1.0\r\nHost: localhost:{}\r\n\r\n", self.port);
         loop {
             sleep(POLL_INTERVAL).await;
-            let (has_answered, runs) =
-                (probe_first_reply_byte(&address, &request).await.is_ok(), process::running_pid(self).is_some());
+            let has_answered = probe_first_reply_byte(&address, &request).await.is_ok();
+            let runs = process::running_pid(self).is_some();
             if has_answered || !runs {
                 return runs;
             }
@@ -147,7 +150,8 @@ impl Process for ConsoleFolder {
     }
 
     fn arguments(&self) -> Vec<OsString> {
-        let (origin, Self { name, port, .. }) = (self.origin(), self);
+        let origin = self.origin();
+        let Self { name, port, .. } = self;
         let words =
             format!("console run --as {name} --origin {origin} --listen 127.0.0.1:{port} --trial-identities --context");
         words

@@ -121,7 +121,8 @@ pub fn create(root: &Path, plan: &Plan, system: &ClockAndRandom) -> Result<DevFo
         identities: people.iter().map(|(name, _)| welcome::context_identity_entry(name)).collect(),
     };
     node::write_context(&root.join("context.toml"), &context)?;
-    let (cluster, scheme) = (founder.cluster.to_string(), plan.scheme.to_string());
+    let cluster = founder.cluster.to_string();
+    let scheme = plan.scheme.to_string();
     DevFolder::mark_complete(&root, DevFile { cluster, scheme, nodes })
 }
 

@@ -69,7 +69,8 @@ impl DevFolder {
 
     /// Writes `dev.toml`, in place of one that is there: the cluster is complete.
     pub(crate) fn mark_complete(root: &Path, file: DevFile) -> Result<Self, Failure> {
-        let (path, text) = (root.join(DEV_FILE), toml::to_string(&file).expect("names and addresses have a TOML form"));
+        let path = root.join(DEV_FILE);
+        let text = toml::to_string(&file).expect("names and addresses have a TOML form");
         strongroom_files::file::replace_atomically(&path, text.as_bytes())
             .map_err(Failure::file_error_mapper("write", &path))?;
         Ok(Self { root: root.to_owned(), file })

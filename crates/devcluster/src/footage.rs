@@ -79,12 +79,11 @@ impl Shot<'_> {
         let mut backdrop = Canvas::new(WIDTH + SWAY, HEIGHT + SWAY);
         street::draw_backdrop(&mut Pen::new(&mut backdrop, view), self.subject);
         for frame in 0..i32::from(self.seconds) * FRAMES_PER_SECOND {
-            let (left, top) = (
-                street::triangle_wave(frame + view.zoom_percent, 46, SWAY),
-                street::triangle_wave(frame, 30, SWAY / 2),
-            );
+            let left = street::triangle_wave(frame + view.zoom_percent, 46, SWAY);
+            let top = street::triangle_wave(frame, 30, SWAY / 2);
             // Two pixels share a colour, so a window begins at an even one.
-            let (left, top) = (left & !1, top & !1);
+            let left = left & !1;
+            let top = top & !1;
             let mut picture = backdrop.crop((left, top), (WIDTH, HEIGHT));
             let swayed = View { left: view.left + left, top: view.top + top, ..view };
             street::draw_moving_figures(&mut Pen::new(&mut picture, swayed), self.angle, frame);

@@ -100,7 +100,8 @@ fn first_fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Messag
         return Some(msg!("cluster-has-no-leader"));
     }
     // Only these: the cluster's folder also has nodes that were removed.
-    let (nodes, known) = (healthy.len(), status.nodes.iter().filter(|node| healthy.contains(&node.name)).count());
+    let nodes = healthy.len();
+    let known = status.nodes.iter().filter(|node| healthy.contains(&node.name)).count();
     if known < nodes {
         return Some(msg!("dev-nodes-not-all-registered", registered = known, total = nodes));
     }
@@ -115,7 +116,8 @@ fn first_fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Messag
     // After an upgrade the rules rise when all nodes have said which they know.
     let is_this_build = |node: &NodeStatus| node.commit == strongroom_node::version::build_commit();
     let known = status.nodes.iter().filter_map(|node| node.rules_version);
-    let (version, needed) = (known.fold(status.rules_version?, u32::min), strongroom_machine::rules::NEWEST);
+    let version = known.fold(status.rules_version?, u32::min);
+    let needed = strongroom_machine::rules::NEWEST;
     let is_held = status.upgrade.as_ref().is_some_and(|upgrade| upgrade.held);
     (version < needed && !is_held && status.nodes.iter().all(is_this_build))
         .then(|| msg!("command-needs-newer-rules", needed, version))

@@ -96,7 +96,8 @@ pub fn prepare_machine(cluster: &DevFolder, new: &NewNode, system: &ClockAndRand
 /// Has the machine proposed by ops and approved by security, as far as that is not done, and answers its number.
 pub async fn admit_machine(context: &Context, machine: &Machine) -> Result<NodeId, Failure> {
     let client = |who| Client::connect_with(context, Some(who), ClientSettings::default());
-    let (ops, security) = (client("ops")?, client("security")?);
+    let ops = client("ops")?;
+    let security = client("security")?;
     let request = machine.request.to_bytes();
     let known = async || {
         let listed = ops.ask(ListAdmissionsRequest {}).await?.admissions;
@@ -130,7 +131,8 @@ pub fn join_cluster(
     let bytes = fs::read(&path).map_err(Failure::file_error_mapper("read", &path))?;
     let genesis = Genesis::from_bytes(&bytes).map_err(Failure::failed)?;
     let authority = |kind| load_authority(&root.join("pki"), kind, passphrase);
-    let (clients, peers) = (authority(AuthorityKind::Client)?, authority(AuthorityKind::Peer)?);
+    let clients = authority(AuthorityKind::Client)?;
+    let peers = authority(AuthorityKind::Peer)?;
     let now = strongroom_bootstrap::clock::now()?;
     let keys = keys_from.map(|voter| NodeHome::at(cluster.node(voter)?.path).read_voter_keys()).transpose()?;
     let admission = NodeAdmitter { clients: &clients, peers: &peers, genesis: &genesis, now }.issue_admission(
@@ -140,7 +142,8 @@ pub fn join_cluster(
     )?;
     machine.home.join(&admission)?;
 
-    let (name, folder) = (node.to_string(), machine.home.path());
+    let name = node.to_string();
+    let folder = machine.home.path();
     let place = root.join("nodes").join(&name);
     fs::rename(folder, &place).map_err(Failure::file_error_mapper("write", &place))?;
     let path = cluster.context_file();

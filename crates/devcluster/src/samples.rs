@@ -157,8 +157,10 @@ impl Agency {
         number: u32,
         visit: &Visit,
     ) -> Result<Vec<Bytes>, Failure> {
-        let (recorder, station) = (self.connect_as(Role::Recorder)?, self.connect_as(Role::Station)?);
-        let ([place, party, matter], activity_id) = (visit.words, format!("HD-{number:04}"));
+        let recorder = self.connect_as(Role::Recorder)?;
+        let station = self.connect_as(Role::Station)?;
+        let [place, party, matter] = visit.words;
+        let activity_id = format!("HD-{number:04}");
         let start = truncate_to_second(self.system.clock.wall()).plus_ms(-visit.hours_ago * HOUR_MS);
         let kind = words::profile_words(&self.profile).into_iter().find(|word| word.of == Of::Activity);
         let officer = |(name, card, _): Wearer| Officer { name: name.to_owned(), certificate: card.to_owned() };
@@ -174,7 +176,8 @@ impl Agency {
             ..Default::default()
         };
         recorder.ask(request!(OpenActivityRequest { activity: Some(activity) })).await?;
-        let (shots, mut items) = (visit.shots(start), Vec::new());
+        let shots = visit.shots(start);
+        let mut items = Vec::new();
         for (number, (shot, (officer, ..))) in (1..).zip(shots.iter().zip(visit.officers)) {
             let original = OriginalDescription {
                 device_id: shot.camera.to_owned(),
@@ -191,7 +194,8 @@ impl Agency {
             let asked = IngestOriginalRequest { original: Some(original), data, ..Default::default() };
             items.push(station.ask(asked).await?.item_id);
         }
-        let (moment, at_unix_ms) = ("activity_ended", shots[1].end().0);
+        let moment = "activity_ended";
+        let at_unix_ms = shots[1].end().0;
         recorder.ask(request!(SetMomentRequest { activity_id, moment, at_unix_ms })).await?;
         Ok(items)
     }

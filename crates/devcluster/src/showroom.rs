@@ -65,7 +65,8 @@ pub async fn populate_cluster(cluster: &DevFolder) -> Result<bool, Failure> {
     let agency = Agency::new(cluster).await?;
     let story = agency.register_visit_and_ingest_films(100, &STORY).await?;
     agency.open_case_and_bind_items(CASE, story.clone()).await?;
-    let (viewer, until_unix_ms) = (Role::Legal.name(), clock::now()?.plus_ms(30 * DAY_MS).0);
+    let viewer = Role::Legal.name();
+    let until_unix_ms = clock::now()?.plus_ms(30 * DAY_MS).0;
     let list = request!(GiveViewListRequest { viewer, item_ids: story, document: CASE.0, until_unix_ms });
     agency.connect_as(Role::Custodian)?.ask(list).await?;
     let mut items = Vec::new();
@@ -86,9 +87,13 @@ async fn create_tasks_for_other_roles(
     complained_of: &[Bytes],
     doubtful: &Bytes,
 ) -> Result<(), Failure> {
-    let (item_ids, complaint, reason) = (complained_of.to_vec(), "投诉〔示例〕7号", "当事人反映未出示执法证件");
+    let item_ids = complained_of.to_vec();
+    let complaint = "投诉〔示例〕7号";
+    let reason = "当事人反映未出示执法证件";
     agency.connect_as(Role::Inspector)?.ask(request!(TargetItemsRequest { item_ids, complaint, reason })).await?;
-    let (item_id, kind, reason) = (doubtful.clone(), "suspected-secret", "画面可能拍到涉密图纸");
+    let item_id = doubtful.clone();
+    let kind = "suspected-secret";
+    let reason = "画面可能拍到涉密图纸";
     agency.connect_as(Role::Legal)?.ask(request!(RestrictItemRequest { item_id, kind, reason })).await?;
     for (to, text) in [
         (Role::Security, "第三中队下周来一名新队员，请为其登记"),

@@ -66,7 +66,8 @@ impl StationFolder {
 
     /// Docks a card with these files, and waits until the bay is red, or green and cleared.
     pub async fn dock_card_and_wait(&self, bay: u32, files: &[(String, Vec<u8>)]) -> Result<Tile, Failure> {
-        let (card, docked) = (self.path.join("card"), self.path.join(format!("bays/{bay}")));
+        let card = self.path.join("card");
+        let docked = self.path.join(format!("bays/{bay}"));
         for (name, bytes) in files {
             let path = card.join(name);
             let written = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(&path, bytes));
@@ -85,7 +86,8 @@ impl StationFolder {
     }
 
     async fn wait_for_bay(&self, bay: u32, is_reached: impl Fn(&Tile) -> bool) -> Result<Tile, Failure> {
-        let (config, began) = (Config::load(&self.config_file())?, Instant::now());
+        let config = Config::load(&self.config_file())?;
+        let began = Instant::now();
         while began.elapsed() < TIMEOUT && process::running_pid(self).is_some() {
             let tiles = wall::fetch_station_status(&config, Lang::En).map(|status| status.bays).unwrap_or_default();
             if let Some(tile) = tiles.into_iter().find(|tile| tile.bay == bay.to_string() && is_reached(tile)) {

@@ -35,7 +35,8 @@ pub fn flip_shard_bit(disk: &Path, item: ItemId, slot: u8) -> io::Result<Option<
         if let Some(offset) = find_payload_middle(&file, item, slot)? {
             let mut byte = [0];
             file.read_exact_at(&mut byte, offset)?;
-            let (before, after) = (byte[0], byte[0] ^ 1);
+            let before = byte[0];
+            let after = byte[0] ^ 1;
             file.write_all_at(&[after], offset)?;
             file.sync_all()?;
             return Ok(Some(ChangedByte { path, offset, before, after }));

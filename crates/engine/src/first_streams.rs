@@ -56,7 +56,8 @@ mod tests {
     #[test]
     fn the_first_stream_begins_once_soon_and_by_whoever_opened_the_upload() {
         let firsts = FirstStreams::default();
-        let (item, opener) = (ItemId::new([1; 16]), Actor::Client(KeyHash::new([2; 32])));
+        let item = ItemId::new([1; 16]);
+        let opener = Actor::Client(KeyHash::new([2; 32]));
         let open = || firsts.remember_opened(item, ItemKey::from_bytes([3; 32]), opener.clone(), 0);
         open();
         assert!(firsts.take_key(item, &opener, 10).is_some());

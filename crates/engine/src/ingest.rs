@@ -116,7 +116,8 @@ impl Engine {
             // A reused idempotency key is left to `apply`, which records the refusal.
             Some(Outcome::Refused(_)) | None => {
                 let turn = tokio::time::timeout(TURN_WAIT_MAX, self.openings.acquire(client_key_of(&actor))).await;
-                let (_turn, began) = (turn.map_err(|_| queue_full_refusal())?, Instant::now());
+                let _turn = turn.map_err(|_| queue_full_refusal())?;
+                let began = Instant::now();
                 let (key, open) = self.draw_key_and_open_command(offered).await?;
                 let drawn = (open.item, key);
                 let command = custody::Command::OpenUpload(open).into();
@@ -242,7 +243,8 @@ impl Stage {
     /// closure, so that the caller can first pass the stage to the next chunk.
     fn hash_and_defer_encryption(&mut self, plain: PlainChunk) -> impl FnOnce() -> Done + use<> {
         self.sha256.update(&plain.bytes);
-        let (key, at) = (self.key.clone(), self.at);
+        let key = self.key.clone();
+        let at = self.at;
         move || Done::hash_and_encrypt(&key, at, plain)
     }
 }

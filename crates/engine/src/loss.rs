@@ -109,7 +109,8 @@ impl Engine {
         if checks.len() >= CHECKS_MAX {
             return Err(receipt_pending_refusal(msg!("item-check-running", item)));
         }
-        let ((result, check), engine) = (watch::channel(None), self.clone());
+        let (result, check) = watch::channel(None);
+        let engine = self.clone();
         checks.insert(item, check.clone());
         drop(checks);
         tokio::spawn(async move {

@@ -180,7 +180,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_free_permit_goes_to_whoever_has_had_the_fewest_and_none_is_lost() {
-        let (permits, [greedy, other]) = (Permits::fixed(2), [1, 2].map(caller));
+        let permits = Permits::fixed(2);
+        let [greedy, other] = [1, 2].map(caller);
         let [first, second] = [permits.acquire(greedy).await, permits.acquire(greedy).await];
         let mut waiting = [greedy, None, other].map(|caller| Box::pin(permits.acquire(caller)));
         assert!(waiting.iter_mut().all(|one| one.now_or_never().is_none()));
@@ -209,7 +210,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_station_that_also_uploads_at_another_node_gets_half_as_much_here() {
-        let (permits, order) = (Permits::fixed(1), Mutex::new(Vec::new()));
+        let permits = Permits::fixed(1);
+        let order = Mutex::new(Vec::new());
         let first = permits.acquire(caller(1)).await;
         permits.set_other_node_counts_by_caller(permits.active_caller_tags().into_iter().map(|tag| (tag, 1)).collect());
         let store = async |station| {
@@ -224,14 +226,17 @@ mod tests {
     /// The disks store sixteen chunks in a second, so 24 in flight take a second and a half.
     #[tokio::test(start_paused = true)]
     async fn nodes_that_share_their_disks_end_with_equal_rates_however_they_began() {
-        let (disks, mut uploads) = (Arc::new(Semaphore::new(1)), JoinSet::new());
+        let disks = Arc::new(Semaphore::new(1));
+        let mut uploads = JoinSet::new();
         let stored: Arc<[_]> = (0..12).map(|_| AtomicU32::new(0)).collect();
         let nodes = (0..12).map(|number| (number, Permits::new(if number == 0 { 13 } else { 1 }, 1..=16)));
         for (station, (number, node)) in nodes.flat_map(|node| vec![node; 20]).enumerate() {
-            let (stored, disks) = (Arc::clone(&stored), Arc::clone(&disks));
+            let stored = Arc::clone(&stored);
+            let disks = Arc::clone(&disks);
             uploads.spawn(async move {
                 loop {
-                    let (_permit, began) = (node.acquire(caller(station)).await, Instant::now());
+                    let _permit = node.acquire(caller(station)).await;
+                    let began = Instant::now();
                     let _disks = disks.acquire().await;
                     sleep(Duration::from_millis(62)).await;
                     node.adjust_pace(began.elapsed());
@@ -249,12 +254,16 @@ mod tests {
     async fn a_station_with_sixteen_times_the_uploads_gets_one_share_of_twelve_nodes() {
         let nodes: Arc<[_]> = (0..12).map(|_| Permits::adaptive(16)).collect();
         let stored: Arc<[_]> = (0..100).map(|_| AtomicU32::new(0)).collect();
-        let (disks, mut uploads) = (Arc::new(Semaphore::new(1)), JoinSet::new());
+        let disks = Arc::new(Semaphore::new(1));
+        let mut uploads = JoinSet::new();
         for (first, station) in [0; 15].into_iter().chain(0..100).flat_map(|station| [station; 4]).enumerate() {
-            let (nodes, stored, disks) = (Arc::clone(&nodes), Arc::clone(&stored), Arc::clone(&disks));
+            let nodes = Arc::clone(&nodes);
+            let stored = Arc::clone(&stored);
+            let disks = Arc::clone(&disks);
             uploads.spawn(async move {
                 for node in nodes.iter().cycle().skip(first) {
-                    let (_permit, began) = (node.acquire(caller(station)).await, Instant::now());
+                    let _permit = node.acquire(caller(station)).await;
+                    let began = Instant::now();
                     let _disks = disks.acquire().await;
                     sleep(Duration::from_millis(100)).await;
                     node.adjust_pace(began.elapsed());

@@ -67,7 +67,8 @@ impl Engine {
     /// Makes chunks durable in one volume, with one put for each disk. They must all be small enough to be replicated
     /// whole, or none of them.
     pub(crate) async fn place_chunks_together(&self, chunks: &[(ChunkId, SealedChunk)]) -> Result<Placed, Refusal> {
-        let ((chunk, sealed), mut last) = (&chunks[0], None);
+        let (chunk, sealed) = &chunks[0];
+        let mut last = None;
         for attempt in 0..ATTEMPTS_MAX {
             let spread = chunk.volume_selector().wrapping_add(attempt);
             match self.volumes.pick_open_volume(sealed.bytes.len(), spread, self.system.clock.boottime_ms()).await {
@@ -99,7 +100,8 @@ impl Engine {
         if volume.has_enough_durable_shards(&durable)
             || (volume.meets_policy(&durable) && (again || !volume.row.scheme.keeps_whole_chunks()))
         {
-            let (row, has_slow_node) = (&volume.row, self.has_slow_node(volume));
+            let row = &volume.row;
+            let has_slow_node = self.has_slow_node(volume);
             return Ok(Placed { volume: row.id, placement_epoch: row.placement_epoch, shards, has_slow_node, on_line });
         }
         // The shards that did become durable stay on their disks until the item is erased. Clear the cache of

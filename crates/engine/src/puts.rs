@@ -106,8 +106,9 @@ impl Engine {
         chunks: &[(ChunkId, SealedChunk)],
         volume: &Arc<OpenVolume>,
     ) -> (DurableShards, Duration) {
-        let (bytes, chunks, to) =
-            (chunks.iter().map(|(_, sealed)| sealed.bytes.len()).sum(), chunks.to_vec(), Arc::clone(volume));
+        let bytes = chunks.iter().map(|(_, sealed)| sealed.bytes.len()).sum();
+        let chunks = chunks.to_vec();
+        let to = Arc::clone(volume);
         let shards = run_blocking_if_large(bytes, move || encode_shards_by_slot(&chunks, &to)).await;
         let mut race = Race::new(Arc::clone(volume), self.choose_put_patience(volume), self.priority);
         let durable = race.durable.clone();
@@ -350,7 +351,8 @@ impl Race {
     }
 
     fn has_reached_all_districts(&self) -> bool {
-        let (places, durable) = (&self.volume.places, self.durable.flags());
+        let places = &self.volume.places;
+        let durable = self.durable.flags();
         places
             .iter()
             .all(|(_, wanted)| places.iter().zip(&durable).any(|((_, district), has)| *has && district == wanted))

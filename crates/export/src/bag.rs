@@ -247,8 +247,9 @@ impl<R: BagRecordParser> Assembly<'_, R> {
 
     /// Has the digest recorded, and believes the proof only after checking it.
     async fn record_digest(&self, part: &Part, digest: Sha256Digest) -> Result<BagProof, Failure> {
-        let (item_ids, bag, bags) =
-            (part.items.iter().map(|item| item.item).collect::<Vec<_>>(), part.number, part.count);
+        let item_ids = part.items.iter().map(|item| item.item).collect::<Vec<_>>();
+        let bag = part.number;
+        let bags = part.count;
         let asked = request!(RecordPackageRequest { session_id: self.session, digest, item_ids, bag, bags });
         let proof = BagProof::parse_canonical(&self.client.ask(asked).await?.proof).map_err(invalid_proof_failure)?;
         proof.verify(self.records).map_err(invalid_proof_failure)?;

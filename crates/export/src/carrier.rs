@@ -122,8 +122,8 @@ pub fn compare_disc_with_image(reporter: &dyn Reporter, image: &Path, drive: &Pa
     let mut disc = File::open(drive).map_err(Failure::file_error_mapper("read", drive))?;
     // The disc is asked, and not what the system remembers of it. Where this fails there is no cache.
     let _ = rustix::fs::fadvise(&disc, 0, None, rustix::fs::Advice::DontNeed);
-    let (mut file, bar) =
-        (BufReader::with_capacity(PIECE_BYTES, file), reporter.bytes(&file_name_of(drive), size_bytes));
+    let mut file = BufReader::with_capacity(PIECE_BYTES, file);
+    let bar = reporter.bytes(&file_name_of(drive), size_bytes);
     let mut burnt = Vec::with_capacity(PIECE_BYTES);
     loop {
         let wanted = file.fill_buf().map_err(Failure::file_error_mapper("read", image))?;
@@ -149,7 +149,8 @@ pub fn compare_disc_with_image(reporter: &dyn Reporter, image: &Path, drive: &Pa
 
 /// Every file under a folder with its size, by its path from there. Links are not followed.
 pub(crate) fn list_files(top: &Path) -> Result<BTreeMap<String, u64>, Failure> {
-    let (mut found, mut folders) = (BTreeMap::new(), vec![String::new()]);
+    let mut found = BTreeMap::new();
+    let mut folders = vec![String::new()];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(top.join(&folder)).map_err(Failure::file_error_mapper("read", top))? {
             let entry = entry.map_err(Failure::file_error_mapper("read", top))?;
@@ -181,7 +182,9 @@ fn write_atomically(path: &Path, write: &dyn Fn(&mut Sink) -> Result<(), Failure
 
 fn write_zip(to: &mut Sink, entries: &[Entry], made_at: Timestamp, bar: &Progress) -> io::Result<()> {
     let day = CHINA.to_datetime(made_at);
-    let (year, month, day) = (day.year().unsigned_abs(), day.month().unsigned_abs(), day.day().unsigned_abs());
+    let year = day.year().unsigned_abs();
+    let month = day.month().unsigned_abs();
+    let day = day.day().unsigned_abs();
     let day = zip::DateTime::from_date_and_time(year, month, day, 0, 0, 0);
     let stored = SimpleFileOptions::DEFAULT
         .compression_method(CompressionMethod::Stored)
@@ -199,7 +202,8 @@ fn write_zip(to: &mut Sink, entries: &[Entry], made_at: Timestamp, bar: &Progres
 fn clear_zip_utf8_flags(to: &mut Sink) -> io::Result<()> {
     const UTF_8: u8 = 0x08;
     to.flush()?;
-    let (file, mut flags) = (to.get_ref(), [0]);
+    let file = to.get_ref();
+    let mut flags = [0];
     let mut zip = ZipArchive::new(file)?;
     for index in 0..zip.len() {
         let entry = zip.by_index_raw(index)?;
@@ -251,7 +255,8 @@ fn imager_command(bag: &Path, files: &BTreeMap<String, u64>) -> Command {
 fn run_imager(to: &mut Sink, mut imager: Command, bar: &Progress) -> io::Result<u64> {
     let mut child = imager.spawn()?;
     let copied = io::copy(&mut bar.wrap_read(child.stdout.take().expect("it is piped")), to);
-    let (status, size_bytes) = (child.wait()?, copied?);
+    let status = child.wait()?;
+    let size_bytes = copied?;
     if status.success() { Ok(size_bytes) } else { Err(io::Error::other(format!("{IMAGER}: {status}"))) }
 }
 
@@ -265,7 +270,8 @@ mod tests {
 
     #[test]
     fn no_directory_of_a_disc_shows_a_film_of_4_gib_as_a_small_one() {
-        let (bag, size_bytes) = (tempfile::tempdir().expect("a folder"), (4_u64 << 30) + (1 << 20));
+        let bag = tempfile::tempdir().expect("a folder");
+        let size_bytes = (4_u64 << 30) + (1 << 20);
         File::create(bag.path().join("大[1].mp4")).and_then(|film| film.set_len(size_bytes)).expect("a sparse file");
         fs::write(bag.path().join("small.txt"), "a").expect("writes");
         let mut child = imager_command(bag.path(), &list_files(bag.path()).expect("lists")).spawn().expect("runs");

@@ -109,7 +109,8 @@ impl PackageOrder {
                 if let Some(papers) = &mut plan.papers {
                     papers.fill_new_fields(&said);
                 }
-                let (request, templates) = (self.request, self.templates.as_deref());
+                let request = self.request;
+                let templates = self.templates.as_deref();
                 let outgoing = &outgoing;
                 let assembly =
                     Assembly { client, reporter, records, outgoing, request, session, opened, plan, templates, policy };
@@ -202,7 +203,8 @@ impl PackageOrder {
 
     /// The files of an earlier run are credited. A finished carrier is written again beside itself, so the largest needs room.
     fn bytes_still_needed(&self, total_bytes: u64) -> Result<u64, Failure> {
-        let (mut written, mut largest) = (0_u64, 0_u64);
+        let mut written = 0_u64;
+        let mut largest = 0_u64;
         for path in self.request_paths_in_destination() {
             if path.is_dir() {
                 written += carrier::list_files(&path)?.values().sum::<u64>();

@@ -52,7 +52,8 @@ impl Papers {
         templates: Option<&Path>,
         part: &Part,
     ) -> Result<Files, Failure> {
-        let (printer, mut files) = (Printer::find(templates)?, Vec::new());
+        let printer = Printer::find(templates)?;
+        let mut files = Vec::new();
         for form in self.final_forms(part)? {
             files.extend(printer.render_files(&form).await?);
         }
@@ -72,7 +73,8 @@ impl Papers {
         said.insert("digest".to_owned(), made.digest.to_string());
         said.insert("policy_fingerprint".to_owned(), made.policy.to_string());
         said.entry("receiving_org".to_owned()).or_insert_with(|| receiver.to_owned());
-        let (printer, mut files) = (Printer::find(templates)?, Vec::new());
+        let printer = Printer::find(templates)?;
+        let mut files = Vec::new();
         for kind in
             dossier.leaves_agency().then_some(Kind::TransferLetter).into_iter().chain(disc.map(|_| Kind::DiscLabel))
         {

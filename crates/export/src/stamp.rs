@@ -22,7 +22,8 @@ pub async fn add_time_stamp(top: &Path, url: &str, certificate_pem: &[u8]) -> Re
     if let Some(stamp) = added::read_files_in_folder(top, check::STAMPS).find_map(is_ours) {
         return Ok(stamp);
     }
-    let (nonce, mut refusal) = (rand::random(), StampError::Malformed);
+    let nonce = rand::random();
+    let mut refusal = StampError::Malformed;
     for request in digest.build_requests(nonce) {
         let reply =
             web::post_following_redirects(url, stamp::QUERY_TYPE, request).await.map_err(|error| failed(&error))?;

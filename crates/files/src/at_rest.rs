@@ -30,7 +30,8 @@ impl Key {
     }
 
     pub fn load(path: &Path) -> io::Result<Self> {
-        let (mut text, mut key) = (Vec::new(), Self([0; 32]));
+        let mut text = Vec::new();
+        let mut key = Self([0; 32]);
         File::open(path)?.take(FILE_BYTES as u64 + 1).read_to_end(&mut text)?;
         let is_whole = hex::decode_to_slice(text.get(..64).unwrap_or_default(), &mut key.0).is_ok()
             && key.to_hex_with_checksum().as_bytes() == text;
@@ -48,8 +49,8 @@ impl Key {
             let counter = EncryptionContext::Iv128(u128::from(block).to_be_bytes().into());
             key.less_safe_encrypt(bytes, counter).expect("counter mode takes any length");
         };
-        let (block, within) =
-            (offset_bytes / BLOCK_BYTES, usize::try_from(offset_bytes % BLOCK_BYTES).expect("below 16"));
+        let block = offset_bytes / BLOCK_BYTES;
+        let within = usize::try_from(offset_bytes % BLOCK_BYTES).expect("below 16");
         let mut stream = [0; 16];
         from_block(block, &mut stream);
         let (first, rest) = bytes.split_at_mut(bytes.len().min(stream.len() - within));
@@ -59,9 +60,11 @@ impl Key {
 
     /// Writes a plain file again as `to`, whole and durable, and removes it.
     pub fn encrypt_and_remove_plain(&self, plain: &Path, to: &Path) -> io::Result<()> {
-        let (draft, mut source) = (file::with_suffix(to, ".new"), File::open(plain)?);
+        let draft = file::with_suffix(to, ".new");
+        let mut source = File::open(plain)?;
         let written = File::create(&draft).and_then(|mut copy| {
-            let (mut piece, mut offset_bytes) = (Vec::new(), 0);
+            let mut piece = Vec::new();
+            let mut offset_bytes = 0;
             while (&mut source).take(PIECE_BYTES).read_to_end(&mut piece)? > 0 {
                 self.apply_keystream(offset_bytes, &mut piece);
                 copy.write_all(&piece)?;
@@ -99,7 +102,8 @@ mod tests {
     /// The first block of the stream is AES-256 of zeros under a key of zeros, as `openssl enc -aes-256-ctr` has it.
     #[test]
     fn any_range_reads_as_it_does_within_the_whole() {
-        let (key, mut whole) = (Key([0; 32]), [0; 100]);
+        let key = Key([0; 32]);
+        let mut whole = [0; 100];
         key.apply_keystream(0, &mut whole);
         assert_eq!(hex::encode(&whole[..32]), "dc95c078a2408989ad48a21492842087530f8afbc74536b9a963b4f1c4cb738b");
         for (from, to) in [(0, 0), (1, 2), (15, 17), (16, 32), (7, 100), (33, 48)] {
@@ -120,7 +124,8 @@ mod tests {
         assert!(!plain.exists() && !stored.windows(8).any(|bytes| bytes == b"footage "));
         Key::load(&path).expect("a key").apply_keystream(0, &mut stored);
         assert_eq!(stored, footage);
-        let (damaged, mut digits) = (folder.path().join("damaged"), fs::read(&path).expect("reads"));
+        let damaged = folder.path().join("damaged");
+        let mut digits = fs::read(&path).expect("reads");
         digits[5] = if digits[5] == b'0' { b'1' } else { b'0' };
         fs::write(&damaged, digits).expect("writes");
         Key::load(&damaged).expect_err("one digit is wrong");

@@ -166,7 +166,8 @@ mod tests {
 
     #[test]
     fn a_whole_file_system_is_synced_only_if_it_is_local_reports_errors_and_has_little_to_write() {
-        let (idle, busy) = ("Dirty:   120 kB\nWriteback:  0 kB\n", "Dirty:   120 kB\nWriteback:  900000 kB\n");
+        let idle = "Dirty:   120 kB\nWriteback:  0 kB\n";
+        let busy = "Dirty:   120 kB\nWriteback:  900000 kB\n";
         for (kind, kernel, meminfo, expected) in [
             ("ext4", "6.1.0-18-amd64", idle, true),
             ("xfs", "5.17.0", idle, true),

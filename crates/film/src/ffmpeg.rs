@@ -102,7 +102,8 @@ impl<'a> Film<'a> {
     /// Fails if no track plays, or not the chosen one.
     pub async fn open(path: &Path, item: &'a Item, choice: TrackChoice) -> Result<Self, Failure> {
         let path = std::path::absolute(path).map_err(Failure::file_error_mapper("read", path))?;
-        let (ffmpeg, streams) = (InstalledFfmpeg::find().await?, Streams::probe(&path, choice).await?);
+        let ffmpeg = InstalledFfmpeg::find().await?;
+        let streams = Streams::probe(&path, choice).await?;
         if streams.tracks.chosen_track_numbers() == TrackChoice::default() {
             let message =
                 msg!("tracks-none-playable", tracks = Joint::Semicolon.join(streams.tracks.describe_unplayable()));
@@ -176,10 +177,8 @@ impl<'a> Film<'a> {
         let total =
             plan.end.or(length).map_or(0, |end| u64::from(Offset::from_micros(end - (plan.first - zero)).0 / 1000));
         let bar = reporter.count("seconds", total);
-        let (input, output) = (
-            format!("-y -progress pipe:1 -abort_on empty_output {}", plan.input),
-            format!("{} -bitexact", plan.output),
-        );
+        let input = format!("-y -progress pipe:1 -abort_on empty_output {}", plan.input);
+        let output = format!("{} -bitexact", plan.output);
         let follow = |line: &str| {
             if let Some(Ok(done_us)) = line.strip_prefix("out_time_us=").map(str::parse::<u64>) {
                 bar.set_position(total.min(done_us / 1_000_000));
@@ -207,7 +206,8 @@ impl<'a> Film<'a> {
             strongroom_files::file::persist_without_overwrite(draft, &file)
                 .map_err(Failure::file_error_mapper("write", &file))?;
         }
-        let (original, remark) = (hex::encode(&self.item.item_id), if had_errors { " (with errors)" } else { "" });
+        let original = hex::encode(&self.item.item_id);
+        let remark = if had_errors { " (with errors)" } else { "" };
         // Filters can be longer than a record may be.
         let output = match work {
             DerivationKind::Masked(mask) => {
@@ -280,16 +280,17 @@ impl<'a> Film<'a> {
     /// Copies packets from the last key frame before the start. It reads from the beginning, because seeking is not exact
     /// in a file without an index.
     async fn plan_clip(&self, start: Offset, end: Offset) -> Result<Plan<'_>, Failure> {
-        let (mut plan, format) =
-            (self.base_plan_of_playable_tracks(Method::Clip).await?, self.streams.tracks.format.as_str());
-        let (from, to) = (self.timestamp_of_position(start), self.timestamp_of_position(end));
+        let mut plan = self.base_plan_of_playable_tracks(Method::Clip).await?;
+        let format = self.streams.tracks.format.as_str();
+        let from = self.timestamp_of_position(start);
+        let to = self.timestamp_of_position(end);
         let (first, skip) = match self.streams.key_frames_up_to(from + HALF_A_MILLISECOND) {
             [] => (from, format!("-ss {from} ")),
             [only] => (only.shown, String::new()),
             [.., key] => (key.shown, format!("-ss {} ", key.stored - HALF_A_MILLISECOND)),
         };
-        let (mut codecs, mut decoded) =
-            (Vec::from_iter(plan.pictures.iter().map(|it| it.codec.as_str())), String::new());
+        let mut codecs = Vec::from_iter(plan.pictures.iter().map(|it| it.codec.as_str()));
+        let mut decoded = String::new();
         for (at, (track, heard)) in plan.sounds.iter().enumerate() {
             if track.is_misread || heard.changes_format() || SOUND_OF_DISCS.contains(&track.codec.as_str()) {
                 let rate = if heard.changes_format() { format!(" -ar:a:{at} 48000") } else { String::new() };
@@ -327,7 +328,8 @@ impl<'a> Film<'a> {
 
     /// The chosen picture and the chosen sound, encoded anew from what is left, with no other data of the original.
     async fn plan_masked_copy(&self, mask: &Mask) -> Result<Plan<'_>, Failure> {
-        let (mut plan, tracks) = (self.base_plan_of_playable_tracks(Method::Masked).await?, &self.streams.tracks);
+        let mut plan = self.base_plan_of_playable_tracks(Method::Masked).await?;
+        let tracks = &self.streams.tracks;
         plan.pictures = tracks.chosen_picture().into_iter().collect();
         plan.sounds.retain(|(track, _)| Some(*track) == tracks.chosen_sound());
         plan.notes.extend(tracks.describe_not_chosen());
@@ -339,8 +341,9 @@ impl<'a> Film<'a> {
 
     /// The filters see the positions that a player shows. Those of pictures each begin with a comma.
     fn encoding_options(&self, plan: &Plan<'_>, of_pictures: &str, of_sound: &str) -> String {
-        let (zero, is_timed, mut options) =
-            (self.streams.tracks.zero, self.streams.has_timeline, plan.input_and_map_options());
+        let zero = self.streams.tracks.zero;
+        let is_timed = self.streams.has_timeline;
+        let mut options = plan.input_and_map_options();
         // Of two pictures with one time, the second would be dropped.
         let timed = format!("settb=1/90000,setpts=max(PREV_OUTPTS+1\\,PTS-({zero})/TB){of_pictures},");
         for (at, track) in plan.pictures.iter().enumerate() {

@@ -44,7 +44,8 @@ impl Server {
         granted: &GrantedItem,
         reporter: Arc<dyn Reporter>,
     ) -> Result<Self, Failure> {
-        let (size_bytes, media_type) = (granted.size_bytes, media::content_type(&granted.file_name));
+        let size_bytes = granted.size_bytes;
+        let media_type = media::content_type(&granted.file_name);
         Self::bind_loopback(Shown {
             origin: Origin::Cluster(Box::new(client), session, item),
             size_bytes,
@@ -56,7 +57,8 @@ impl Server {
 
     /// The same for a file on this machine, which may be encrypted.
     pub(crate) async fn bind_local(file: Arc<LocalFile>, reporter: Arc<dyn Reporter>) -> Result<Self, Failure> {
-        let (size_bytes, media_type) = (file.size_bytes, media::content_type(""));
+        let size_bytes = file.size_bytes;
+        let media_type = media::content_type("");
         Self::bind_loopback(Shown { origin: Origin::Local(file), size_bytes, media_type, reporter }).await
     }
 
@@ -161,7 +163,8 @@ impl Shown {
     }
 
     fn local_range_body(&self, file: Arc<LocalFile>, range: Range<u64>) -> Body {
-        let (end, reporter) = (range.end, Arc::clone(&self.reporter));
+        let end = range.end;
+        let reporter = Arc::clone(&self.reporter);
         let starts =
             stream::iter((0..).map(move |index| range.start + index * PIECE_BYTES).take_while(move |at| *at < end));
         let pieces = starts.then(move |at| Arc::clone(&file).read_plain_bytes(at, PIECE_BYTES.min(end - at)));

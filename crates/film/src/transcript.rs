@@ -80,7 +80,8 @@ impl Transcript {
     /// names the first line that is in neither a cue nor a note.
     pub fn from_vtt(text: &str) -> Result<Self, MessageError> {
         let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n");
-        let (all, mut cues) = (text.lines().collect::<Vec<_>>(), Vec::<(usize, Vec<&str>)>::new());
+        let all = text.lines().collect::<Vec<_>>();
+        let mut cues = Vec::<(usize, Vec<&str>)>::new();
         let mut block = None;
         for (index, &line) in all.iter().enumerate() {
             let is_first = index == 0 || all[index - 1].trim().is_empty();
@@ -180,7 +181,8 @@ impl Transcript {
 impl Line {
     fn parse_typed(line: &str) -> Option<Self> {
         let (times, said) = line.trim().split_once(char::is_whitespace)?;
-        let ((from, to), (speaker, words)) = (Offset::parse_span(times)?, said.split_once([':', '：'])?);
+        let (from, to) = Offset::parse_span(times)?;
+        let (speaker, words) = said.split_once([':', '：'])?;
         let [speaker, words] = [speaker, words].map(|text| text.trim().to_owned());
         Some(Self { from, to, speaker, words })
     }

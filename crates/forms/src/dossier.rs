@@ -319,7 +319,8 @@ impl RequestDossier {
         let count = packages.first().map_or(0, |newest| newest.bags);
         let disc = |number: u32| {
             let package = packages.iter().find(|package| (package.bag, package.bags) == (number, count))?;
-            let (mut part, ids) = (self.clone(), package.item_ids.iter().map(hex::encode).collect::<Vec<_>>());
+            let mut part = self.clone();
+            let ids = package.item_ids.iter().map(hex::encode).collect::<Vec<_>>();
             part.facts.rows.retain(|row| ids.contains(&row["item"]));
             part.facts.usual.extend(values! { digest: hex::encode(&package.digest) });
             if count > 1 {
@@ -359,7 +360,8 @@ async fn fetch_latest_use(reader: &Reader<'_>, request: &Request) -> Result<Use,
     let Some(begun) = request.steps.iter().rfind(|step| step.act.ends_with(".begin")) else {
         return Ok(Use::default());
     };
-    let (from_unix_ms, to_unix_ms) = (Some(begun.at_unix_ms), Some(begun.at_unix_ms + 1));
+    let from_unix_ms = Some(begun.at_unix_ms);
+    let to_unix_ms = Some(begun.at_unix_ms + 1);
     let lines = reader.list_all(ListUsesRequest { from_unix_ms, to_unix_ms, ..Default::default() }).await?;
     Ok(lines.into_iter().find(|line| line.record_seq == begun.record_seq).unwrap_or_default())
 }
@@ -391,7 +393,8 @@ fn fetch_request_values(reader: &Reader<'_>, request: &Request, act: RequestAct,
     known.extend(registered.clone());
     // These papers travel with the package, so they are printed before its hand-over.
     known.remove("transferred_at");
-    let (by, at) = (begun.map_or("", |step| step.by.as_str()), format_optional_time(begun.map(|step| step.at_unix_ms)));
+    let by = begun.map_or("", |step| step.by.as_str());
+    let at = format_optional_time(begun.map(|step| step.at_unix_ms));
     for name in OF_SESSION {
         known.insert(name.to_owned(), if name.ends_with("_at") { at.clone() } else { by.to_owned() });
     }
@@ -458,7 +461,8 @@ fn approval_text(reader: &Reader<'_>, approval: &Approval) -> String {
         Some(_) => format!("，经 {} 授权", approval.mandate_given_by),
         None => String::new(),
     };
-    let (role, at) = (reader.word_for_code(Of::Role, &approval.role), time(approval.approved_at_unix_ms));
+    let role = reader.word_for_code(Of::Role, &approval.role);
+    let at = time(approval.approved_at_unix_ms);
     format!("{}（{role}{mandate}），{at}{how}，存证条目 {}", approval.approver, approval.record_seq)
 }
 

@@ -129,7 +129,8 @@ impl Facts {
         if let Some(number) =
             self.typed_disc_number(kind, said).filter(|_| self.chosen_disc_facts(kind, said).is_none())
         {
-            let (disc, discs) = (Message::quoted(number), self.disc_numbers().join(", "));
+            let disc = Message::quoted(number);
+            let discs = self.disc_numbers().join(", ");
             return Err(Refusal::invalid(msg!("form-disc-unknown", disc, discs)));
         }
         let untyped = self.form_draft(kind, &FieldValues::new());

@@ -145,7 +145,8 @@ pub(crate) fn refuse_empty_fields(forms: &[Form]) -> Result<(), Refusal> {
     let open: Vec<_> = forms.iter().filter(|form| !form.describe_empty_fields().is_empty()).collect();
     let Some(first) = open.first() else { return Ok(()) };
     // A value that is typed once fills the field on every form.
-    let (mut seen, mut named) = (BTreeSet::new(), Vec::new());
+    let mut seen = BTreeSet::new();
+    let mut named = Vec::new();
     for form in &open {
         // Each entry ends with the field's name. Its words differ from form to form.
         let is_new = |field: &String| seen.insert(field.rsplit(' ').next().map(str::to_owned));

@@ -100,7 +100,8 @@ pub(crate) fn wording_overrides_for_derived(rows: &[FieldValues]) -> FieldValues
     let is_desk = |row: &FieldValues| first_filled(row, &["device"]) == DeviceId::DESK;
     let recorded = numbers(&|row| !is_desk(row) && !is_missing(row));
     let brought = numbers(&|row| is_desk(row) && !has(row, "method") && !is_missing(row));
-    let (derived, missing) = (numbers(&|row| has(row, "method") && !is_missing(row)), numbers(&is_missing));
+    let derived = numbers(&|row| has(row, "method") && !is_missing(row));
+    let missing = numbers(&is_missing);
     if brought.is_none() && derived.is_none() && missing.is_none() {
         return FieldValues::new();
     }

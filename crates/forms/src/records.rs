@@ -50,7 +50,8 @@ type Reading<'a, T> = Pin<Box<dyn Future<Output = Result<T, FormError>> + Send +
 /// Reads the records of a form.
 pub fn fetch_form_facts<'a>(client: &'a Client, kind: Kind, about: &'a FormSubject) -> Reading<'a, Facts> {
     Box::pin(async move {
-        let (reader, subject) = (&mut Reader::new(client).await?, about.subject.as_str());
+        let reader = &mut Reader::new(client).await?;
+        let subject = about.subject.as_str();
         let is_request = kind.subject_kind() == SubjectKind::Case
             && subject.starts_with("REQ-")
             && subject.parse::<RequestId>().is_ok();

@@ -83,8 +83,8 @@ fn each_empty_field_is_named_and_typing_replaces_no_record() {
         for field in
             kind.form_layout().fields.iter().chain(&kind.form_layout().columns).filter(|field| field.name != "seq")
         {
-            let (mut facts, said) =
-                (facts_with_every_field(kind, "甲", 2), FieldValues::from([(field.words.clone(), "乙".to_owned())]));
+            let mut facts = facts_with_every_field(kind, "甲", 2);
+            let said = FieldValues::from([(field.words.clone(), "乙".to_owned())]);
             assert_eq!(facts.form_draft(kind, &said), facts.form_draft(kind, &FieldValues::new()));
             assert!(facts.check_typed_fields(kind, &said).is_err());
 
@@ -156,7 +156,8 @@ async fn names_in_other_scripts_are_printed_in_their_letters() {
     let form = facts_with_every_field(Kind::HoldOrder, "ئابدۇللا ئەلى བཀྲ་ཤིས་ ᠪᠠᠲᠤ ꆈꌠ", 1)
         .form_draft(Kind::HoldOrder, &FieldValues::new());
     let pdf = Printer::find(None).unwrap().render_pdf(&form).await.unwrap();
-    let (fonts, text) = (run_poppler("pdffonts", &pdf, &[]), run_poppler("pdftotext", &pdf, &["-raw", "-"]));
+    let fonts = run_poppler("pdffonts", &pdf, &[]);
+    let text = run_poppler("pdftotext", &pdf, &["-raw", "-"]);
     assert!(["Arabic", "Tibetan", "Mongolian", "Yi"].iter().all(|script| fonts.contains(script)), "{fonts}");
     assert!(!text.contains("U+"), "{text}");
 }
@@ -194,7 +195,8 @@ async fn the_signatures_of_an_inspection_share_their_page_with_a_result() {
 
 #[tokio::test]
 async fn a_template_of_an_agency_is_used_and_reaches_nothing_else() {
-    let (folder, secret) = (tempfile::tempdir().unwrap(), tempfile::NamedTempFile::new().unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    let secret = tempfile::NamedTempFile::new().unwrap();
     std::os::unix::fs::symlink(&secret, folder.path().join("link")).unwrap();
     let print = async |template: &str, seconds| {
         fs::write(folder.path().join("hold-order.typ"), template).unwrap();

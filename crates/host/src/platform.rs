@@ -43,7 +43,8 @@ impl Platform {
         let kernel = (!kernel.is_empty() && kernel[..] < KERNEL_MIN[..])
             .then(|| msg!("platform-too-old", program = "Linux", version = self.kernel, oldest));
         let systemd = self.systemd.filter(|version| *version < SYSTEMD_MIN).map(|version| {
-            let (version, oldest) = (version.to_string(), SYSTEMD_MIN.to_string());
+            let version = version.to_string();
+            let oldest = SYSTEMD_MIN.to_string();
             msg!("platform-too-old", program = "systemd", version, oldest)
         });
         kernel.into_iter().chain(systemd).collect()

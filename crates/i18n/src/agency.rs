@@ -92,7 +92,8 @@ mod tests {
     fn each_agency_has_its_words_and_an_office_with_two_names_has_none() {
         let qidong = agency_words_from_toml(include_str!("../../../profiles/qidong-chengguan.toml"), "U1");
         let xiamen = agency_words_from_toml(include_str!("../../../profiles/xiamen-chengguan.toml"), "U2");
-        let (one, both) = (Agencies::new(vec![qidong.clone()]), Agencies::new(vec![qidong, xiamen]));
+        let one = Agencies::new(vec![qidong.clone()]);
+        let both = Agencies::new(vec![qidong, xiamen]);
         assert_eq!(one.find_word(&[Of::Role], "legal", &[]), Some("局法制科"));
         assert_eq!(both.find_word(&[Of::Role], "legal", &[]), None);
         assert_eq!(both.find_word(&[Of::Role], "legal", &["U2"]), Some("法制部门案审人员"));

@@ -415,8 +415,8 @@ mod tests {
 
     #[test]
     fn programs_are_told_of_a_retention_without_an_end_in_the_released_word() {
-        let (alone, nested) =
-            (kept_until(None), text("R1").followed_by_named_parts(fields![kept_until: kept_until(None)]));
+        let alone = kept_until(None);
+        let nested = text("R1").followed_by_named_parts(fields![kept_until: kept_until(None)]);
         assert_eq!((alone.to_json(), alone.render_for_csv(Lang::En)), ("never".into(), "never".to_owned()));
         assert_eq!(nested.to_json(), "R1 kept until=never");
     }
@@ -455,7 +455,8 @@ mod tests {
 
     #[test]
     fn fields_are_json_with_their_names_and_plain_values() {
-        let (case, frozen) = ("C-1", false);
+        let case = "C-1";
+        let frozen = false;
         let fields = fields![case, record: record_from_wire(7), frozen, size: size(2048), items: vec!["a"], until: period_end(None)];
         let expected = serde_json::json!({ "case": "C-1", "record": 7, "frozen": false, "size": 2048, "items": ["a"], "until": null });
         assert_eq!(fields.to_json(), expected);

@@ -75,7 +75,8 @@ pub(crate) fn render_with_catalogue(catalogue: &Catalogue, message: &Message) ->
     let is_chinese = |letter: Option<char>| letter.is_some_and(|letter| letter >= '\u{2e80}');
     // The catalogue puts a space beside an argument that can be Latin. Between Chinese words it is dropped.
     let join = |mut joined: String, next: &str| {
-        let (before, after) = (joined.strip_suffix(' ').unwrap_or(&joined), next.strip_prefix(' ').unwrap_or(next));
+        let before = joined.strip_suffix(' ').unwrap_or(&joined);
+        let after = next.strip_prefix(' ').unwrap_or(next);
         let spaces = joined.len() - before.len() + next.len() - after.len();
         if spaces == 1 && is_chinese(before.chars().next_back()) && is_chinese(after.chars().next()) {
             joined.truncate(before.len());
@@ -172,9 +173,11 @@ pub(crate) fn translate_fact(name: &str, text: &str) -> String {
 /// A stored sentence with each instant in it as a table shows it. Such sentences are signed, and so cannot be reworded.
 pub fn localise_instants(text: &str) -> String {
     const LENGTH: usize = "2026-03-01T09:30:00.000+08:00".len();
-    let (mut shown, mut copied) = (String::new(), 0);
+    let mut shown = String::new();
+    let mut copied = 0;
     for (at, zone) in text.match_indices("+08:00") {
-        let (end, start) = (at + zone.len(), (at + zone.len()).saturating_sub(LENGTH));
+        let end = at + zone.len();
+        let start = (at + zone.len()).saturating_sub(LENGTH);
         if let Some(time) = text.get(start..end).and_then(parse_instant) {
             shown.extend([&text[copied..start], &format_time(time)]);
             copied = end;

@@ -18,7 +18,8 @@ pub struct FigureChange<'a> {
 
 /// Asks for a month's sums. An empty unit stands for all that the caller's rights reach.
 pub fn monthly_sums_request(month: Month, unit: &str) -> ListFiguresRequest {
-    let (from_unix_ms, to_unix_ms) = (month.start().0, month.end().0);
+    let from_unix_ms = month.start().0;
+    let to_unix_ms = month.end().0;
     ListFiguresRequest { unit_id: unit.to_owned(), from_unix_ms, to_unix_ms, summed: true, ..Default::default() }
 }
 

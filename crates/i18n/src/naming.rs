@@ -81,7 +81,8 @@ pub fn build_search_hit(item: Item, reports: &[ActivityReport]) -> Hit {
     };
     // A station can name any number, which must not lend an item the words of another unit.
     let own = reports.iter().filter_map(|report| {
-        let (one, counts) = (report.activity.as_ref()?, listed(report).is_some_and(|(_, counts)| counts));
+        let one = report.activity.as_ref()?;
+        let counts = listed(report).is_some_and(|(_, counts)| counts);
         let is_own = counts || (item.activity_ids.contains(&one.activity_id) && one.unit_id == item.unit_id);
         (is_own && !is_name_hidden(&item)).then_some(one)
     });

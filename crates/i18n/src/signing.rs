@@ -59,7 +59,9 @@ pub fn explain_effect(text: &str) -> Vec<Message> {
     };
     match one("act") {
         "request.approve" => {
-            let (request, requester, act) = (one("request"), one("requester"), one("asks-for"));
+            let request = one("request");
+            let requester = one("requester");
+            let act = one("asks-for");
             tell(msg!(
                 "sign-approve-request",
                 request,
@@ -80,13 +82,18 @@ pub fn explain_effect(text: &str) -> Vec<Message> {
             tell(msg!("sign-approval-revocable", request));
         }
         "request.enter-oral" => {
-            let (approver, witness, at) = (one("approver"), one("witness"), lines.time_value("said-at"));
+            let approver = one("approver");
+            let witness = one("witness");
+            let at = lines.time_value("said-at");
             tell(msg!("sign-enter-oral-approval", approver, request = one("request"), time = at, witness));
             reason(&mut tell);
             tell(msg!("sign-oral-approval-needs-confirmation"));
         }
         "correction.propose" => {
-            let (case, item, record, date) = (one("case"), one("item"), one("record"), lines.time_value("date"));
+            let case = one("case");
+            let item = one("item");
+            let record = one("record");
+            let date = lines.time_value("date");
             tell(match (one("mistake"), one("months")) {
                 ("binding", _) => msg!("sign-propose-case-item-removal", item, case),
                 ("archive", "permanent") => msg!("sign-propose-permanent-case-archive", case, date),
@@ -99,7 +106,9 @@ pub fn explain_effect(text: &str) -> Vec<Message> {
             reason(&mut tell);
         }
         "disposal.approve" if !one("batches").is_empty() => {
-            let (batches, count, units) = (one("batches"), one("items"), lines.all_values("unit").join(" "));
+            let batches = one("batches");
+            let count = one("items");
+            let units = lines.all_values("unit").join(" ");
             tell(msg!("sign-approve-series", series = one("batch"), batches, count, units));
             tell(msg!("sign-reason", reason = one("basis")));
             tell(msg!("sign-series-list", sha256 = one("sha256")));
@@ -132,7 +141,8 @@ pub fn explain_effect(text: &str) -> Vec<Message> {
             reason(&mut tell);
         }
         "disposal.close-lost" => {
-            let (disk, replica) = (one("disk"), one("replica"));
+            let disk = one("disk");
+            let replica = one("replica");
             tell(msg!("sign-declare-unerased-lost", disk, replica));
             reason(&mut tell);
         }
@@ -141,8 +151,8 @@ pub fn explain_effect(text: &str) -> Vec<Message> {
             for person in
                 lines.0.chunk_by(|_, (name, _)| *name != "principal").skip(1).map(|lines| Lines(lines.to_vec()))
             {
-                let (principal, roles) =
-                    (person.first_value_or_empty("principal"), Joint::Comma.join_terms(person.all_values("role")));
+                let principal = person.first_value_or_empty("principal");
+                let roles = Joint::Comma.join_terms(person.all_values("role"));
                 let scope = match person.first_value_or_empty("unit") {
                     EVERY => msg!("sign-scope-whole-agency"),
                     unit => msg!("sign-scope-unit", unit),
@@ -156,7 +166,9 @@ pub fn explain_effect(text: &str) -> Vec<Message> {
             }
         }
         "principal.register" => {
-            let (who, roles, unit) = (one("principal"), Joint::Comma.join_terms(lines.all_values("role")), one("unit"));
+            let who = one("principal");
+            let roles = Joint::Comma.join_terms(lines.all_values("role"));
+            let unit = one("unit");
             tell(msg!("sign-register-principal", principal = who, roles));
             tell(if unit == EVERY { msg!("sign-scope-whole-agency") } else { msg!("sign-scope-unit", unit) });
         }
@@ -190,7 +202,9 @@ pub fn explain_effect(text: &str) -> Vec<Message> {
             tell(msg!("sign-passkeys-end-with-key"));
         }
         "mandate.appoint" | "mandate.delegate" => {
-            let (holder, role, until) = (one("holder"), one("role"), lines.time_value("until"));
+            let holder = one("holder");
+            let role = one("role");
+            let until = lines.time_value("until");
             tell(msg!("sign-give-mandate", holder, role = Message::term(role), end = until));
             let acts = one("for");
             tell(if acts == EVERY {
@@ -256,7 +270,8 @@ pub fn explain_effect(text: &str) -> Vec<Message> {
             tell(msg!("sign-disposal-execution-irreversible"));
         }
         "case.archive" => {
-            let (case, date) = (one("case"), lines.time_value("date"));
+            let case = one("case");
+            let date = lines.time_value("date");
             match one("months") {
                 "permanent" => tell(msg!("sign-case-archive-permanent", case, date)),
                 // It is refused, and says so.

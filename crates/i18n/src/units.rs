@@ -12,7 +12,8 @@ pub fn format_size_with_bytes(bytes: u64) -> String {
 
 /// A size as people read it.
 pub fn format_short_size(bytes: u64) -> String {
-    let (mut amount, mut unit) = (bytes as f64, None);
+    let mut amount = bytes as f64;
+    let mut unit = None;
     for larger in ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"] {
         if amount >= 1024.0 {
             (amount, unit) = (amount / 1024.0, Some(larger));
@@ -44,7 +45,8 @@ const UNITS_MS: [(char, i64); 4] = [('d', 24 * 3_600_000), ('h', 3_600_000), ('m
 pub fn parse_duration_ms(text: &str) -> Result<i64, MessageError> {
     let told = || msg!("hint-duration-format").into_error();
     let (sign, mut rest) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
-    let (mut sum_ms, mut units) = (0_i64, UNITS_MS.iter());
+    let mut sum_ms = 0_i64;
+    let mut units = UNITS_MS.iter();
     if rest.is_empty() {
         return Err(told());
     }
@@ -63,7 +65,8 @@ pub fn parse_duration_ms(text: &str) -> Result<i64, MessageError> {
 
 /// A length of time as [`parse_duration_ms`] reads it, in whole seconds.
 pub fn format_duration(ms: i64) -> String {
-    let (mut left_ms, mut text) = (ms.unsigned_abs(), String::new());
+    let mut left_ms = ms.unsigned_abs();
+    let mut text = String::new();
     for (unit, unit_ms) in UNITS_MS {
         let count = left_ms / unit_ms.unsigned_abs();
         left_ms %= unit_ms.unsigned_abs();

@@ -9,7 +9,8 @@ use crate::{columns, lists, traffic};
 /// What the cluster waits for. Empty if no upgrade is under way.
 #[must_use]
 pub fn describe_what_upgrade_awaits(status: &ShowStatusResponse) -> Vec<Message> {
-    let (upgrade, mut remarks) = (status.upgrade.clone().unwrap_or_default(), Vec::new());
+    let upgrade = status.upgrade.clone().unwrap_or_default();
+    let mut remarks = Vec::new();
     if upgrade.held {
         remarks.push(msg!("rules-held", version = status.rules_version.unwrap_or(1)));
     }

@@ -72,7 +72,9 @@ impl Reader {
     /// `a: b: c`, where at least one is known. A sentence can have a colon of its own.
     fn parse_colon_chain(self, text: &str) -> Option<Message> {
         let parts: Vec<_> = text.split(": ").collect();
-        let (mut links, mut next, mut is_known) = (Vec::new(), 0, false);
+        let mut links = Vec::new();
+        let mut next = 0;
+        let mut is_known = false;
         while next < parts.len() {
             let mut ends = (next + 1..=parts.len().min(next + CHAIN_PARTS_MAX)).rev();
             let found = ends.find_map(|end| Some((end, self.parse_fully_known(&parts[next..end].join(": "))?)));
@@ -190,7 +192,8 @@ fn extract_template_values<'a>(wording: &SentenceTemplate, text: &'a str) -> Opt
     let (first, others) = wording.around.split_first()?;
     let rest = text.strip_prefix(first.as_str())?;
     let Some((last, middle)) = others.split_last() else { return rest.is_empty().then(Vec::new) };
-    let (mut rest, mut values) = (rest.strip_suffix(last.as_str())?, Vec::new());
+    let mut rest = rest.strip_suffix(last.as_str())?;
+    let mut values = Vec::new();
     for between in middle {
         // Of two values with nothing between them, the first takes all.
         let (value, after) = match between.as_str() {

@@ -129,7 +129,8 @@ async fn rehearse_and_mark_bad_rows(client: &Client, rows: &mut [Row]) -> Result
     let mut problems = refusals.iter().map(|refusal| refusal.as_ref().map(refusal_text_with_remedy));
     for row in rows {
         let State::New(entry) = &row.state else { continue };
-        let (problem, issue) = (problems.next().flatten(), entry.issue_device_request());
+        let problem = problems.next().flatten();
+        let issue = entry.issue_device_request();
         row.left_out =
             issue.and_then(|it| Some(msg!("import-device-not-issued", user = it.to, why = problems.next()??)));
         if let Some(problem) = problem {
@@ -166,8 +167,12 @@ pub async fn register_people_in_batches(client: &Client, rows: &mut [Row]) -> Re
 
 /// The plan as if the register were empty.
 fn parse_file_to_plan(known: &Existing, file: &[u8]) -> Result<Plan, Failure> {
-    let (sheets, mut rows, mut first) = (sheet::read_register_sheets(file)?, Vec::new(), BTreeMap::new());
-    let (mut unknown, mut cards, mut has_wide_lines) = (UnknownWords::new(), BTreeMap::new(), false);
+    let sheets = sheet::read_register_sheets(file)?;
+    let mut rows = Vec::new();
+    let mut first = BTreeMap::new();
+    let mut unknown = UnknownWords::new();
+    let mut cards = BTreeMap::new();
+    let mut has_wide_lines = false;
     let found: Vec<_> =
         sheets.iter().map(|sheet| Headings::find_in_each_row(known.register, sheet)).collect::<Result<_, _>>()?;
     let no_headings = |found: Option<&Result<Headings, Message>>| {
@@ -258,7 +263,8 @@ impl Entry {
     /// The offer of a device to its user.
     fn issue_device_request(&self) -> Option<IssueDeviceRequest> {
         let Self::Device(AddDeviceRequest { device: Some(device), .. }, user) = self else { return None };
-        let (device_id, to) = (device.device_id.clone(), user.clone());
+        let device_id = device.device_id.clone();
+        let to = user.clone();
         (!to.is_empty()).then(|| IssueDeviceRequest { device_id, to, ..Default::default() })
     }
 }

@@ -69,7 +69,9 @@ pub async fn plan_matters(
     trust_clocks: bool,
 ) -> Result<Plan, Failure> {
     let units = Existing::fetch(client, Register::Cases, &mapping.unit, &mapping.meanings).await?;
-    let (mut rows, mut unknown, mut first) = (Vec::<Row>::new(), UnknownWords::new(), BTreeMap::new());
+    let mut rows = Vec::<Row>::new();
+    let mut unknown = UnknownWords::new();
+    let mut first = BTreeMap::new();
     let layout = table::for_each_row((file, Limits::REGISTER), (&COLUMNS, mapping), &mut |place, values| {
         let number =
             values.as_ref().ok().and_then(|values| values.required_text("number").ok()).unwrap_or_default().to_owned();
@@ -130,7 +132,8 @@ pub async fn post_matters(
 
 /// A call tries only a part of a sheet. What a row leaves for later ones is its case, so it is tried again with those.
 async fn predict_outcomes(client: &Client, rows: &mut [Row]) -> Result<(), ClientError> {
-    let (mut waiting, mut openers) = (good_row_indexes(rows), BTreeMap::new());
+    let mut waiting = good_row_indexes(rows);
+    let mut openers = BTreeMap::new();
     while !waiting.is_empty() {
         let opener = |row: &Row| Vec::from_iter(openers.get(&fold_lookalikes(&row.said.case_id)).copied());
         let outcomes = dry_run_next_batch(client, rows, &mut waiting, opener).await?;
@@ -169,7 +172,8 @@ fn mark_doubtful_rows_bad(rows: &mut [Row]) -> bool {
 
 /// Tries the rows of a name that has several cards again, each with the latest row of another card.
 async fn predict_officer_namesakes(client: &Client, rows: &mut [Row]) -> Result<(), ClientError> {
-    let (mut waiting, mut latest) = (good_row_indexes(rows), BTreeMap::<String, BTreeMap<String, (i64, usize)>>::new());
+    let mut waiting = good_row_indexes(rows);
+    let mut latest = BTreeMap::<String, BTreeMap<String, (i64, usize)>>::new();
     for &index in &waiting {
         for Officer { name, certificate } in &rows[index].matter.officers {
             let known = latest.entry(name.clone()).or_default().entry(fold_lookalikes(certificate)).or_default();
@@ -201,7 +205,8 @@ async fn dry_run_next_batch(
     waiting: &mut BTreeSet<usize>,
     depends_on: impl Fn(&Row) -> Vec<usize>,
 ) -> Result<Vec<(usize, PlannedMatter)>, ClientError> {
-    let (mut taken, mut sent) = (BTreeSet::new(), BTreeSet::new());
+    let mut taken = BTreeSet::new();
+    let mut sent = BTreeSet::new();
     while let Some(&index) = waiting.first() {
         let group: BTreeSet<_> =
             [index].into_iter().chain(depends_on(&rows[index])).take(limits::MATTERS_POSTED_MAX).collect();
@@ -287,7 +292,8 @@ impl Row {
 }
 
 fn parse_matter(values: &Values<'_>, units: &Existing, unknown: &mut UnknownWords) -> Result<Matter, Message> {
-    let (officers, [start, end]) = (values.parse_officers("officers", "cards")?, values.parse_period()?);
+    let officers = values.parse_officers("officers", "cards")?;
+    let [start, end] = values.parse_period()?;
     // The cluster refuses a whole call for a time that it cannot take.
     let time = |field, at: Option<UnixMillis>| match at {
         None => Err(values.missing_time_problem(field)),

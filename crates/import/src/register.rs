@@ -92,7 +92,8 @@ impl Headings {
             .map(|words| words.split_terminator('|').map(fold_lookalikes).collect::<Vec<_>>());
         let mut all = BTreeMap::new();
         for (&row, cells) in sheet.rows.iter().filter(|(_, cells)| cells.len() > 1) {
-            let (mut found, mut unread) = (<[Vec<u32>; COLUMN_COUNT]>::default(), Vec::new());
+            let mut found = <[Vec<u32>; COLUMN_COUNT]>::default();
+            let mut unread = Vec::new();
             for (column, text) in cells.iter().filter_map(|(column, text)| Some((*column, text.as_text()?))) {
                 let bare = bare_heading(text);
                 match words.iter().position(|words| words.contains(&bare)) {
@@ -159,8 +160,9 @@ impl Existing {
         unit: &str,
         meanings: &WordMeanings,
     ) -> Result<Self, ClientError> {
-        let (mut units, mut devices, mut people) =
-            (Box::pin(client.ask(ListUnitsRequest {})).await?.units, Vec::new(), Vec::new());
+        let mut units = Box::pin(client.ask(ListUnitsRequest {})).await?.units;
+        let mut devices = Vec::new();
+        let mut people = Vec::new();
         units.retain(|unit| unit.ended_unix_ms.is_none());
         match register {
             Register::Devices => devices = Box::pin(client.ask(ListDevicesRequest {})).await?.devices,

@@ -24,10 +24,8 @@ pub(crate) async fn rehearse_calls(client: &Client, calls: Vec<Call>) -> Result<
 
 pub(crate) fn refusal_from_outcome(outcome: &StepOutcome) -> Option<Refusal> {
     let StepOutcome { reason, problem, problem_typed, remedy, remedy_typed, .. } = outcome;
-    let (message, remedy) = (
-        typed::message_from_wire(problem, problem_typed.as_ref()),
-        typed::message_from_wire(remedy, remedy_typed.as_ref()),
-    );
+    let message = typed::message_from_wire(problem, problem_typed.as_ref());
+    let remedy = typed::message_from_wire(remedy, remedy_typed.as_ref());
     // A later release may have more reasons.
     let known = Reason::from_name(reason).unwrap_or(Reason::InvalidArgument);
     (!reason.is_empty()).then(|| Refusal::new(known, Cite::NONE, message, remedy))

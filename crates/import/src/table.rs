@@ -78,7 +78,8 @@ pub(crate) fn for_each_row(
         return Err(Failure::usage(msg!("table-field-unknown", field)).or_hint(msg!("hint-choose-one-of", choices)));
     }
     let wanted = Wanted::from_columns(columns, mapping);
-    let (mut layout, mut sheets) = (Layout::default(), Vec::<(String, usize, Result<Headings, Message>)>::new());
+    let mut layout = Layout::default();
+    let mut sheets = Vec::<(String, usize, Result<Headings, Message>)>::new();
     // The last row, if it was a title or headings.
     let mut upper: Option<Cells> = None;
     sheet::for_each_row(file, limits, &mut |name, number, row| {
@@ -167,7 +168,8 @@ impl<'a> Wanted<'a> {
 
     /// None for a row that is no row of headings; an error for one that lacks a column or has one twice.
     fn find_headings(&self, row: &Row, above: Option<&Headings>) -> Option<Result<Headings, Message>> {
-        let (cells, missing) = (&row.cells, RefCell::new(Vec::<String>::new()));
+        let cells = &row.cells;
+        let missing = RefCell::new(Vec::<String>::new());
         let texts = || {
             cells
                 .iter()
@@ -204,7 +206,9 @@ impl<'a> Wanted<'a> {
             )),
         };
         let headings = || {
-            let (mut fields, mut labels, mut unclear) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+            let mut fields = BTreeMap::new();
+            let mut labels = BTreeMap::new();
+            let mut unclear = BTreeMap::new();
             for column in self.columns {
                 let is_needed = column.is_needed && !(column.field == "end" && fields.contains_key(LENGTH.field));
                 let found = match self.mapping.columns.get(column.field) {
@@ -275,7 +279,8 @@ mod tests {
 
     fn read_rows_as_text(file: &[u8], columns: &[(&str, &str)]) -> Result<Vec<String>, String> {
         let columns = columns.iter().map(|(field, heading)| ((*field).to_owned(), (*heading).to_owned())).collect();
-        let (mapping, mut rows) = (ColumnChoices { columns, ..ColumnChoices::default() }, Vec::new());
+        let mapping = ColumnChoices { columns, ..ColumnChoices::default() };
+        let mut rows = Vec::new();
         let shown = |it: Values<'_>| {
             Ok(format!(
                 "{} {:?} {}",
@@ -368,7 +373,8 @@ mod tests {
 
     #[test]
     fn a_spreadsheets_time_counts_only_in_a_column_of_times() {
-        let (mut book, format) = (Workbook::new(), Format::new().set_num_format("yyyy-mm-dd hh:mm:ss"));
+        let mut book = Workbook::new();
+        let format = Format::new().set_num_format("yyyy-mm-dd hh:mm:ss");
         let time = |text| ExcelDateTime::parse_from_str(text).expect("a time");
         let sheet = book.add_worksheet();
         sheet

@@ -103,12 +103,15 @@ impl Plan {
     ) -> Result<Self, Failure> {
         let Settings { folder, index, prefix, mapping } = settings;
         let units = Existing::fetch(client, Register::Cases, &mapping.unit, &mapping.meanings).await?;
-        let (file, taken) = (index::read_file_bytes(index)?, journal.read_taken_rows()?);
+        let file = index::read_file_bytes(index)?;
+        let taken = journal.read_taken_rows()?;
         // Until a row is taken, another folder corrects a mistake. Later it is the same store, mounted elsewhere.
         let begins_anew = taken.is_empty() && journal.read_settings()?.folder != *folder;
         let mut tree = Tree::read(folder, index, if begins_anew { Vec::new() } else { journal.read_seen_files()? })?;
-        let (mut rows, mut unknown, mut seen, mut likely_prefix) =
-            (Vec::new(), UnknownWords::new(), HashSet::new(), None);
+        let mut rows = Vec::new();
+        let mut unknown = UnknownWords::new();
+        let mut seen = HashSet::new();
+        let mut likely_prefix = None;
         let layout = index::for_each_row(&file, mapping, &mut |place, values| {
             // A bad row names its file all the same.
             let (path, found) =
@@ -119,7 +122,8 @@ impl Plan {
             let kind = found.map(|_| file.map(|position| tree.files[position].kind));
             let read =
                 values.as_ref().map_err(Message::clone).and_then(|it| Claims::from_values(it, &units, &mut unknown));
-            let (problem, within) = (read.as_ref().err().cloned(), spelling::strip_path_prefix(&path, prefix));
+            let problem = read.as_ref().err().cloned();
+            let within = spelling::strip_path_prefix(&path, prefix);
             let claims = Claims { path, name: meant.flatten(), ..read.unwrap_or_default() };
             // 0.2.0 knew a row by cells such as -1 too, which now stand for nothing.
             let cell =
@@ -128,8 +132,8 @@ impl Plan {
                 .map(|(field, label)| [claims.label_value(label), cell(field).unwrap_or_default()]);
             let key_of = |(number, case): (usize, usize)| Key::new(name, &within, [numbers[number], cases[case]]);
             let known = [(0, 0), (0, 1), (1, 0), (1, 1)].into_iter().map(key_of).find(|key| taken.contains_key(key));
-            let (key, is_absent) =
-                (known.unwrap_or_else(|| key_of((0, 0))), matches!(kind, Ok(None | Some(Kind::Gone))));
+            let key = known.unwrap_or_else(|| key_of((0, 0)));
+            let is_absent = matches!(kind, Ok(None | Some(Kind::Gone)));
             let state = match (problem, kind) {
                 (Some(problem), _) => State::Bad(Box::new(problem)),
                 _ if !seen.insert(key) => State::Bad(Box::new(msg!("takeover-row-repeats"))),

@@ -44,7 +44,8 @@ mod tests {
 
     #[test]
     fn it_has_the_head_of_the_stored_tree_at_every_size() {
-        let (mut frontier, mut rows) = (Frontier::default(), MemoryRows::default());
+        let mut frontier = Frontier::default();
+        let mut rows = MemoryRows::default();
         for size in 0..200_u64 {
             assert_eq!(frontier.head(), tree::head(&rows).expect("reads"), "size {size}");
             let record = size.to_be_bytes().to_vec();

@@ -390,7 +390,8 @@ mod tests {
                 let leaf = Leaf { seq: RecordSeq(seq), ..leaf(0) };
                 assert!(proof.verify(&leaf, TreeHead { size, root }).is_err(), "{seq} in {size} by {count}");
                 let proof = ConsistencyProof { old_size: seq, new_size: size, hashes: vec![root; count] };
-                let (old, new) = (TreeHead { size: seq, root: TreeHash::new([1; 32]) }, TreeHead { size, root });
+                let old = TreeHead { size: seq, root: TreeHash::new([1; 32]) };
+                let new = TreeHead { size, root };
                 assert!(proof.verify(old, new).is_err(), "{seq} to {size} by {count}");
             }
         }

@@ -41,7 +41,8 @@ pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, conte
     // An encoder's table of contents poses as a frame.
     let is_table = container == "mp3"
         && [b"Xing", b"Info"].iter().any(|name| find_pattern_offsets(&first, *name).next().is_some());
-    let (mut frames, mut samples) = (0, 0);
+    let mut frames = 0;
+    let mut samples = 0;
     while let Some(part) = reader.read(at, PART_BYTES) {
         let mut within = 0;
         while let Some(frame) =

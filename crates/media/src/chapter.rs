@@ -50,7 +50,9 @@ pub(crate) fn is_gopro_name(file_name: &str) -> bool {
 
 /// `GH020123.MP4` is chapter 2 of recording 123.
 fn parse_chapter_name(file_name: &str) -> Option<(&str, u8, &str)> {
-    let (letters, digits, ending) = (file_name.get(..2)?, file_name.get(2..8)?, file_name.get(8..)?);
+    let letters = file_name.get(..2)?;
+    let digits = file_name.get(2..8)?;
+    let ending = file_name.get(8..)?;
     let is_gopro = ["GH", "GL", "GP", "GS", "GX"].contains(&&*letters.to_ascii_uppercase())
         && digits.bytes().all(|byte| byte.is_ascii_digit())
         && ending.starts_with('.');

@@ -81,7 +81,9 @@ mod tests {
     #[test]
     fn the_senders_word_stays_and_what_nothing_tells_stays_unknown() {
         let film = Content { container: "mp4", length_ms: Some(600_000), ..Content::default() };
-        let (named, plain, nine) = ("VID_20260105083000.mp4", "MOV0001.mp4", beijing_time("09:00"));
+        let named = "VID_20260105083000.mp4";
+        let plain = "MOV0001.mp4";
+        let nine = beijing_time("09:00");
         for (name, [start, end], content, expected) in [
             (plain, [nine, nine], &film, Some((nine, "typed", 10, "content"))),
             (plain, [nine, beijing_time("09:11")], &film, Some((nine, "typed", 11, "typed"))),

@@ -60,7 +60,8 @@ impl Cover {
         let end = (!content.may_hide_pauses).then_some((length, length));
         let within = |at: u64| u32::try_from(at.saturating_sub(origin)).unwrap_or(length).min(length);
         self.spans.sort_unstable();
-        let (mut pauses, mut seen) = (Vec::new(), 0);
+        let mut pauses = Vec::new();
+        let mut seen = 0;
         for (from, to) in self.spans.iter().map(|(from, to)| (within(*from), within(*to))).chain(end) {
             if u64::from(from.saturating_sub(seen)) > PAUSE_MS_MIN {
                 pauses.push(Pause { from_ms: seen, to_ms: from });

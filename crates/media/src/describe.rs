@@ -204,7 +204,8 @@ mod tests {
     fn description_summary(entry: &Entry<'_>, content: &Content, typed: &TypedValues) -> String {
         let FileDescription { start, end, facts, .. } = decide_file_facts(entry, content, typed);
         let findings: String = facts.findings.iter().map(|finding| format!(" {}", finding.name())).collect();
-        let (time, minutes) = (&start.to_string()[11..16], end.ms_since(start) / 60_000);
+        let time = &start.to_string()[11..16];
+        let minutes = end.ms_since(start) / 60_000;
         format!("{time} {} {minutes} {}{findings}", facts.start_source.name(), facts.length_source.name())
     }
 
@@ -219,7 +220,8 @@ mod tests {
         };
         // A phone writes UTC at 08:30, and a camera local time.
         let [utc, local] = ["08:30", "16:30"].map(|time| Some(EmbeddedTime::NominalUtc(beijing_time(time))));
-        let (named, plain) = ("VID_20260105083000.mp4", "MOV0001.mp4");
+        let named = "VID_20260105083000.mp4";
+        let plain = "MOV0001.mp4";
         for (path, content, modified, expected) in [
             (named, film(None), "17:00", "08:30 name 10 content"),
             (named, film(utc), "17:00", "08:30 name 10 content"),

@@ -57,7 +57,8 @@ fn is_last_frame_truncated(last: &Frame<'_>, bytes: &[u8]) -> bool {
 }
 
 fn parse_frames(bytes: &[u8]) -> Vec<Frame<'_>> {
-    let (mut frames, mut at) = (Vec::new(), 0);
+    let mut frames = Vec::new();
+    let mut at = 0;
     while let Some(found) = bytes.get(at..).and_then(|rest| find_pattern_offsets(rest, MAGIC).next()) {
         let frame = parse_frame_at(bytes, at + found);
         at = frame.as_ref().map_or(at + found + 1, |frame| frame.end);
@@ -99,7 +100,8 @@ fn add_track(frame: &Frame<'_>, content: &mut Content) {
     if frame.kind == 0xfc || content.tracks.iter().any(|track| track.media_type == media_type) {
         return;
     }
-    let (mut rest, mut codec) = (frame.extensions, "");
+    let mut rest = frame.extensions;
+    let mut codec = "";
     while let Some(tag) = rest.first() {
         let width = if matches!(tag, 0x82 | 0x88 | 0x8c | 0x91..=0x93 | 0x95 | 0x9a | 0x9b | 0xb3) { 8 } else { 4 };
         let Some((extension, behind)) = rest.split_at_checked(width) else { break };

@@ -81,11 +81,13 @@ fn add_cluster_times(reader: &mut Reader<'_, '_>, segment: Range<u64>, unit_ns: 
     let ms = |units: u64| units.saturating_mul(unit_ns.into()) / 1_000_000;
     let time_of =
         |element: &Element<'_>| find_element_number(element.body, TIMESTAMP).filter(|_| element.id == CLUSTER);
-    let (mut at, mut cluster_time) = (segment.start, 0);
+    let mut at = segment.start;
+    let mut cluster_time = 0;
     while at < segment.end {
         let head = reader.read(at, 64)?;
         let element = parse_elements(&head).next()?;
-        let (inside, behind) = (at + element.start, at.saturating_add(element.end));
+        let inside = at + element.start;
+        let behind = at.saturating_add(element.end);
         at = behind;
         match element.id {
             CLUSTER => {
@@ -136,7 +138,8 @@ fn parse_elements(bytes: &[u8]) -> impl Iterator<Item = Element<'_>> {
         // The leading zeros of a number say how many more bytes it has.
         let width = |at: usize| Some(bytes.get(at)?.leading_zeros() as usize + 1).filter(|width| *width <= 8);
         let id_width = width(at)?;
-        let (id, size_width) = (read_big_endian(bytes, at, id_width)?, width(at + id_width)?);
+        let id = read_big_endian(bytes, at, id_width)?;
+        let size_width = width(at + id_width)?;
         let all_ones = (1 << (7 * size_width)) - 1;
         let size = read_big_endian(bytes, at + id_width, size_width)? & all_ones;
         let body = at + id_width + size_width;

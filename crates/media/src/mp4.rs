@@ -47,7 +47,10 @@ pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, conte
     }
     let brand = head.get(8..12).filter(|_| head[4] == b'f');
     content.container = if brand.is_none_or(|brand| brand == b"qt  ") { "mov" } else { "mp4" };
-    let (mut at, mut moov, mut meta, mut first_fragment) = (0, None, None, None);
+    let mut at = 0;
+    let mut moov = None;
+    let mut meta = None;
+    let mut first_fragment = None;
     while let Some(span) = read_box_header(reader, at) {
         match &span.kind {
             b"moov" if moov.is_none() => moov = Some(span),
@@ -67,7 +70,8 @@ pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, conte
     content.start = time::read_recording_time(reader, header.creation_time, &inside, meta);
     content.position = read_gps_position(reader, &inside);
 
-    let (mut tracks, mut cover) = (BTreeMap::new(), Cover::default());
+    let mut tracks = BTreeMap::new();
+    let mut cover = Cover::default();
     for trak in inside.iter().filter(|span| &span.kind == b"trak") {
         content.timecode_ms = content.timecode_ms.or_else(|| time::timecode_ms(reader, *trak));
         let Some((id, track)) = read_and_add_track(reader, *trak, content) else { continue };
@@ -172,7 +176,9 @@ fn add_sample_times(
 ) -> Option<()> {
     let inside = child_boxes(reader, trak);
     let tables = child_boxes_at_path(reader, &inside, &[b"mdia", b"minf", b"stbl"]);
-    let (times, mut own, mut time) = (tables.iter().find(|span| &span.kind == b"stts")?, Cover::default(), 0);
+    let times = tables.iter().find(|span| &span.kind == b"stts")?;
+    let mut own = Cover::default();
+    let mut time = 0;
     let table_bytes = 8 * read_big_endian(&reader.read(times.body, 8)?, 4, 4)?;
     reader.for_each_entry(times.body + 8..times.end.min(times.body + 8 + table_bytes), 8, |entry| {
         let [count, each] = [0, 4].map(|at| read_big_endian(entry, at, 4).unwrap_or(0));
@@ -184,7 +190,8 @@ fn add_sample_times(
     if !(1..=EDITS_MAX).contains(&read_big_endian(&list, 4, 4).unwrap_or(0)) {
         return own.spans.iter().try_for_each(|(from, to)| cover.add_span(*from, *to));
     }
-    let (width, mut shown_at) = (if list[0] == 1 { 8 } else { 4 }, 0_u64);
+    let width = if list[0] == 1 { 8 } else { 4 };
+    let mut shown_at = 0_u64;
     for edit in list[8..].chunks_exact(2 * width + 4) {
         let lasts = units_to_ms(read_big_endian(edit, 0, width)?, of_film)?;
         // An edit that begins at -1 shows nothing, and one without a length shows all the rest.
@@ -224,7 +231,9 @@ fn add_fragments_and_detect_cut(
     tracks: &mut BTreeMap<u32, Track>,
     cover: &mut Cover,
 ) -> bool {
-    let (mut at, mut waiting, mut is_closed) = (within.start, None, false);
+    let mut at = within.start;
+    let mut waiting = None;
+    let mut is_closed = false;
     while let Some(span) = read_box_header(reader, at).filter(|_| at < within.end || waiting.is_some()) {
         if span.kind == [0; 4] {
             return !is_closed;
@@ -304,7 +313,8 @@ fn read_box_header(reader: &mut Reader<'_, '_>, at: u64) -> Option<Span> {
 }
 
 fn child_boxes(reader: &mut Reader<'_, '_>, parent: Span) -> Vec<Span> {
-    let (mut at, mut found) = (parent.body, Vec::new());
+    let mut at = parent.body;
+    let mut found = Vec::new();
     while at < parent.end && found.len() < CHILDREN_MAX {
         let Some(span) = read_box_header(reader, at) else { break };
         at = span.end;

@@ -96,7 +96,9 @@ impl Packet<'_> {
     }
 
     fn timestamps(&self) -> Option<Moment> {
-        let (stream, is_video, ticks) = (self.stream, self.is_video(), self.ticks?);
+        let stream = self.stream;
+        let is_video = self.is_video();
+        let ticks = self.ticks?;
         Some(Moment { stream, is_video, ticks, decode_ticks: self.decode_ticks.unwrap_or(ticks) })
     }
 }
@@ -121,7 +123,8 @@ fn add_stream_types(types: &mut Types, listed: Types) {
 
 /// Whether the last packet is cut. Other bytes behind a whole one are a dashcam's positions, or reserved room.
 fn is_last_packet_truncated(reader: &mut Reader<'_, '_>, stride: usize) -> Option<bool> {
-    let (rest, before) = (reader.size_bytes % stride as u64, 3 * stride as u64);
+    let rest = reader.size_bytes % stride as u64;
+    let before = 3 * stride as u64;
     let tail = reader.read(reader.size_bytes.checked_sub(before + rest)?, before + rest)?;
     Some(rest > 0 && tail.iter().skip(stride - PACKET_BYTES).step_by(stride).all(|byte| *byte == 0x47))
 }
@@ -224,7 +227,8 @@ fn has_sync_bytes_at(bytes: &[u8], at: usize, stride: usize) -> bool {
 
 /// The packets of a part of a transport stream, and the types that its program maps give the streams.
 fn parse_transport_packets(bytes: &[u8], stride: usize) -> (Vec<Packet<'_>>, Types) {
-    let (mut packets, mut types) = (Vec::new(), Types::new());
+    let mut packets = Vec::new();
+    let mut types = Types::new();
     for (pid, _, payload) in transport_payloads(bytes, stride).filter(|(_, is_beginning, _)| *is_beginning) {
         if let [0, 2, ..] = payload {
             types.extend(parse_program_map(&payload[1..]).unwrap_or_default());
@@ -246,7 +250,9 @@ fn transport_payloads(bytes: &[u8], stride: usize) -> impl Iterator<Item = (u64,
 
 fn parse_program_map(section: &[u8]) -> Option<Types> {
     let length = |at| usize::try_from(read_big_endian(section, at, 2)? & 0xfff).ok();
-    let (mut at, end, mut types) = (12 + length(10)?, length(1)?.checked_sub(1)?, Vec::new());
+    let mut at = 12 + length(10)?;
+    let end = length(1)?.checked_sub(1)?;
+    let mut types = Vec::new();
     let is_blu_ray = find_pattern_offsets(section.get(12..at)?, b"HDMV").next().is_some();
     while at < end {
         let stream_type = u16::from(*section.get(at)?);
@@ -259,7 +265,8 @@ fn parse_program_map(section: &[u8]) -> Option<Types> {
 
 /// The same of a program stream. Sound can look like the start of a packet, so each is passed over as a whole.
 fn parse_program_packets(bytes: &[u8]) -> (Vec<Packet<'_>>, Types) {
-    let (mut packets, mut types) = (Vec::new(), Types::new());
+    let mut packets = Vec::new();
+    let mut types = Types::new();
     let mut at = find_pattern_offsets(bytes, b"\0\0\x01\xba").next().unwrap_or(bytes.len());
     while let Some(found) = bytes.get(at..).and_then(|rest| find_pattern_offsets(rest, b"\0\0\x01").next()) {
         let rest = &bytes[at + found..];
@@ -277,7 +284,8 @@ fn parse_program_packets(bytes: &[u8]) -> (Vec<Packet<'_>>, Types) {
 
 fn parse_stream_map(packet: &[u8]) -> Option<Types> {
     let length = |at| usize::try_from(read_big_endian(packet, at, 2)?).ok();
-    let (mut at, mut types) = (12 + length(8)?, Vec::new());
+    let mut at = 12 + length(8)?;
+    let mut types = Vec::new();
     let end = at + length(at - 2)?;
     while at < end {
         types.push((read_big_endian(packet, at + 1, 1)?, u16::from(*packet.get(at)?)));
@@ -305,7 +313,8 @@ fn parse_pes(bytes: &[u8], pid: Option<u64>) -> Option<Packet<'_>> {
         let bits = read_big_endian(stamp?, at, 5)?;
         Some((bits >> 3 & 0x1_c000_0000) | (bits >> 2 & 0x3fff_8000) | (bits >> 1 & 0x7fff))
     };
-    let (ticks, has_two) = (ticks_at(0), stamp.and_then(<[u8]>::first).is_some_and(|byte| byte >> 4 == 3));
+    let ticks = ticks_at(0);
+    let has_two = stamp.and_then(<[u8]>::first).is_some_and(|byte| byte >> 4 == 3);
     // Makers stamp their private data by clocks of their own.
     let is_timed = *id != PRIVATE || payload.starts_with(b"\x0b\x77");
     Some(Packet {

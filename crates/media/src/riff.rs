@@ -63,11 +63,13 @@ fn read_avi(reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
     let header = lists.iter().find(|chunk| &chunk.kind == b"hdrl")?;
     let inside = read_chunk_headers(reader, header.body, header.end);
     content.start = read_chunk_body(reader, &inside, b"IDIT").and_then(|text| parse_digitised_time(&text));
-    let (mut length_ms, mut cover) = (None, Cover::default());
+    let mut length_ms = None;
+    let mut cover = Cover::default();
     let index = lists.iter().find(|chunk| &chunk.kind == b"idx1").map_or(0..0, |index| index.body..index.end);
     for (number, stream) in inside.iter().filter(|chunk| &chunk.kind == b"strl").enumerate() {
         let inside = read_chunk_headers(reader, stream.body, stream.end);
-        let (header, format) = (read_chunk_body(reader, &inside, b"strh")?, read_chunk_body(reader, &inside, b"strf")?);
+        let header = read_chunk_body(reader, &inside, b"strh")?;
+        let format = read_chunk_body(reader, &inside, b"strf")?;
         match header.get(..4)? {
             b"vids" => {
                 content.add_track(MediaType::Video, &codec_name_from_fourcc(format.get(16..20)?), None);
@@ -76,8 +78,10 @@ fn read_avi(reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
             b"auds" => content.add_track(MediaType::Audio, audio_codec_name(&format)?, None),
             _ => continue,
         }
-        let (each, units_per_second) = (read_little_endian(&header, 20, 4)?, read_little_endian(&header, 24, 4)?);
-        let (lasts, mut time) = (units_to_ms(read_little_endian(&header, 32, 4)? * each, units_per_second), 0);
+        let each = read_little_endian(&header, 20, 4)?;
+        let units_per_second = read_little_endian(&header, 24, 4)?;
+        let lasts = units_to_ms(read_little_endian(&header, 32, 4)? * each, units_per_second);
+        let mut time = 0;
         length_ms = length_ms.max(lasts);
         // Where each chunk is one frame, empty chunks are a pause. The index lists those of the first GiB.
         if read_little_endian(&header, 44, 4) == Some(0) {

@@ -76,7 +76,8 @@ pub(crate) fn build_by_sampling_stream(
 
 /// Recorders reserve room. This is the size without most of the zeros at the end; no packet is as long as a sample.
 fn size_without_trailing_zeros(reader: &mut Reader<'_, '_>) -> Option<u64> {
-    let (mut filled, mut empty) = (0, reader.size_bytes);
+    let mut filled = 0;
+    let mut empty = reader.size_bytes;
     let mut at = empty.saturating_sub(SAMPLE_BYTES);
     while at > filled {
         let is_empty = reader.read(at, SAMPLE_BYTES)?.iter().all(|byte| *byte == 0);
@@ -109,7 +110,8 @@ impl Timeline {
         later: Option<u64>,
     ) -> Option<()> {
         let next = moments.first().map(|moment| moment.ticks).or(later).filter(|_| !self.skips_middle);
-        let (near, wrap) = (PAUSE_MS_MIN * TICKS_PER_SECOND / 1000, self.wrap);
+        let near = PAUSE_MS_MIN * TICKS_PER_SECOND / 1000;
+        let wrap = self.wrap;
         let far = near..wrap - near;
         while self.read_to < part.start && next.is_some_and(|next| far.contains(&((next + wrap - self.last) % wrap))) {
             let unread = part.start - self.read_to;
@@ -124,7 +126,8 @@ impl Timeline {
 
     /// None where the clock jumps back.
     fn add_timestamp(&mut self, &Moment { stream, is_video, ticks, decode_ticks }: &Moment) -> Option<()> {
-        let (first, wrap) = (*self.first.get_or_insert(decode_ticks), self.wrap);
+        let first = *self.first.get_or_insert(decode_ticks);
+        let wrap = self.wrap;
         let [shown, decoded] = [ticks, decode_ticks].map(|ticks| (ticks + wrap + DISORDER_TICKS - first) % wrap);
         self.ticks.entry((is_video, stream)).or_default().push(shown);
         let shown_ms = units_to_ms(shown, TICKS_PER_SECOND)?;
@@ -135,7 +138,8 @@ impl Timeline {
     }
 
     fn start_and_end_ticks(&mut self) -> Option<(u64, u64)> {
-        let (mut from, mut to) = (u64::MAX, 0);
+        let mut from = u64::MAX;
+        let mut to = 0;
         for (&(is_video, _), ticks) in &mut self.ticks {
             ticks.sort_unstable();
             // The last picture lasts as long as the shortest.

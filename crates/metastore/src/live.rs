@@ -603,7 +603,8 @@ mod tests {
 
     #[test]
     fn a_crash_leaves_the_state_after_some_entry_whatever_pages_got_to_the_disk() {
-        let (dir, image) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let image = tempfile::tempdir().unwrap();
         let live = Live::open(dir.path()).unwrap();
         let mut applied = live.read_applied().unwrap();
         for index in 1..=1500_u64 {
@@ -646,13 +647,15 @@ mod tests {
 
     #[test]
     fn a_row_among_those_of_another_column_is_refused() {
-        let (dir, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let to = tempfile::tempdir().unwrap();
         let live = Live::open(dir.path()).unwrap();
         live.write_entry_changes(&[insert_change(7, b"a", b"1"), insert_change(9, b"k", b"2")], &Applied::default())
             .unwrap();
         live.write_checkpoint(&dir.path().join("good")).unwrap();
         // In this column, the row is counted, but no lookup finds it.
-        let (key, hidden) = (stored_key(TableId(7), b"a"), live.column_family(KEYS).unwrap());
+        let key = stored_key(TableId(7), b"a");
+        let hidden = live.column_family(KEYS).unwrap();
         live.db.put_cf_opt(hidden, key, b"1", &write_options_without_wal()).unwrap();
         live.write_checkpoint(&dir.path().join("bad")).unwrap();
         let target = Live::open(&to.path().join("live")).unwrap();

@@ -388,7 +388,8 @@ impl Log {
     /// Estimated size of the entries.
     fn stored_bytes(&self) -> Result<u64, StoreError> {
         let size = |name: &str| self.db.property_int_value_cf(self.column_family(LOG)?, name).tried("measure the log");
-        let (tables, memory) = (size("rocksdb.estimate-live-data-size")?, size("rocksdb.cur-size-all-mem-tables")?);
+        let tables = size("rocksdb.estimate-live-data-size")?;
+        let memory = size("rocksdb.cur-size-all-mem-tables")?;
         Ok(tables.unwrap_or(0) + memory.unwrap_or(0))
     }
 

@@ -196,7 +196,8 @@ mod tests {
     #[test]
     fn a_transfer_that_is_given_up_ends_no_other() {
         let transfers = Transfers::default();
-        let (given_up, next) = (transfers.register_transfer(5), transfers.register_transfer(9));
+        let given_up = transfers.register_transfer(5);
+        let next = transfers.register_transfer(9);
         drop(given_up);
         let after = transfers.register_transfer(12);
         assert_eq!(transfers.lock().values().copied().collect::<Vec<_>>(), [9, 12]);

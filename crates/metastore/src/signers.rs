@@ -167,12 +167,14 @@ mod tests {
 
     #[test]
     fn only_a_majority_of_the_voters_shows_a_state() {
-        let (signers, rows) = (cluster_signers([1; 32]), MemoryRows::default());
+        let signers = cluster_signers([1; 32]);
+        let rows = MemoryRows::default();
         let [first, second, _] = voter_keys();
         let by = |key: &CosignerKey, signers: &ClusterSigners, state: &SignedStateSummary| {
             key.sign_statement(signers.statement_to_sign(state).as_bytes()).to_vec()
         };
-        let (one, two) = (by(&first, &signers, &STATE), by(&second, &signers, &STATE));
+        let one = by(&first, &signers, &STATE);
+        let two = by(&second, &signers, &STATE);
         let proof = signers.proof(&rows, &STATE, &[one.clone(), two.clone()]).unwrap().unwrap();
         assert_eq!((&proof[..4], proof.len()), (&[0x82, 0x80, 0x82, 0x58][..], 3 + 2 * 66));
         assert_eq!(signers.check(&rows, &STATE, &proof), Ok(()));

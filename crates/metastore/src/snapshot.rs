@@ -573,7 +573,8 @@ mod tests {
     fn a_snapshot_that_is_signed_after_another_of_the_same_entry_came_is_kept() {
         let folder = tempfile::tempdir().unwrap();
         let open = || Snapshots::open(&folder.path().join("snapshots")).unwrap();
-        let (snapshots, live) = (open(), Live::open(&folder.path().join("state")).unwrap());
+        let snapshots = open();
+        let live = Live::open(&folder.path().join("state")).unwrap();
         let [first, second] = [(); 2].map(|()| snapshots.build_from_live_state(&live).unwrap());
         snapshots.store_majority_proof(&first, vec![1]).unwrap();
         drop((first, second, snapshots));

@@ -105,7 +105,8 @@ impl Channels {
 
     /// The connections that carry shards to and from a node, which must prove itself as for [`Self::peer_channel`].
     pub fn shard_links(&self, node: NodeId, address: &str) -> Result<ShardLinks, AddressError> {
-        let (address, name) = (self.effective_address(node, address), peer_dns_name(node));
+        let address = self.effective_address(node, address);
+        let name = peer_dns_name(node);
         cached_or_create(&self.inner.links, address, &name, || {
             Ok(ShardLinks::new(self.build_connector(address, &name, &self.inner.tls_for_shards)?))
         })

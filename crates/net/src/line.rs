@@ -192,8 +192,8 @@ impl Seen {
     ///
     /// That part is between nothing and all. Keeping to these bounds also follows a clock that drifts or starts again.
     fn estimate_inbound_delay(&mut self, queue: Duration, their_stamp: u32) -> Duration {
-        let (lag, all) =
-            (clock_micros().wrapping_sub(their_stamp), i32::try_from(queue.as_micros()).unwrap_or(i32::MAX));
+        let lag = clock_micros().wrapping_sub(their_stamp);
+        let all = i32::try_from(queue.as_micros()).unwrap_or(i32::MAX);
         let inward =
             self.idle_lag.map_or(all / 2, |idle| lag.wrapping_sub(idle).cast_signed().clamp(0, all)).unsigned_abs();
         self.idle_lag = Some(lag.wrapping_sub(inward));
@@ -201,7 +201,8 @@ impl Seen {
     }
 
     fn record_line_full(&mut self) {
-        let (going_on, now) = (self.full.filter(|(_, last)| last.elapsed() < FULL_AFTER), Instant::now());
+        let going_on = self.full.filter(|(_, last)| last.elapsed() < FULL_AFTER);
+        let now = Instant::now();
         self.full = Some((going_on.map_or(now, |(first, _)| first), now));
     }
 }
@@ -252,7 +253,9 @@ impl<'a> Flight<'a> {
     /// Notes that so many more bytes have reached their end of the line, with the peer's [`clock_micros`] of when it had them.
     pub(crate) fn record_arrived_bytes(&self, mut bytes: usize, their_stamp: u32) {
         self.line.carried_bytes[self.direction as usize].fetch_add(bytes as u64, Ordering::Relaxed);
-        let (mut pieces, mut window, mut seen) = (lock(&self.pieces), lock(&self.lane.window), lock(&self.line.seen));
+        let mut pieces = lock(&self.pieces);
+        let mut window = lock(&self.lane.window);
+        let mut seen = lock(&self.line.seen);
         seen.moved_at = Some(Instant::now());
         window.record_progress();
         while let Some(piece) = pieces.front_mut() {

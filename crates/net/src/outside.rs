@@ -199,7 +199,8 @@ mod tests {
     #[test]
     fn a_fingerprint_is_read_as_other_programs_print_it() {
         let of_the_rfc = "sha-1:E1:2D:53:2B:7C:6B:8A:29:A2:76:C8:64:36:0B:08:4B:7A:F1:9E:9D";
-        let (digits, read) = (&of_the_rfc[6..], |text: &str| Fingerprint::parse(text).ok().map(|it| it.to_string()));
+        let digits = &of_the_rfc[6..];
+        let read = |text: &str| Fingerprint::parse(text).ok().map(|it| it.to_string());
         for label in ["sha-1:", "SHA1:", "SHA1 Fingerprint=", ""] {
             assert_eq!(read(&format!("{label}{digits}")).as_deref(), Some(of_the_rfc));
         }

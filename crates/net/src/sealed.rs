@@ -85,7 +85,8 @@ mod tests {
 
     #[test]
     fn a_letter_is_read_by_its_receiver_alone_and_only_as_it_was_sealed() {
-        let (ours, other) = (ReceiverKey::create().expect("a key"), ReceiverKey::create().expect("a key"));
+        let ours = ReceiverKey::create().expect("a key");
+        let other = ReceiverKey::create().expect("a key");
         let letter = encrypt_for_receiver(ours.public_key(), b"secret", b"for n1").expect("seals");
         let ours = ReceiverKey::from_text(&ours.to_text()).expect("reads back");
         assert_eq!(ours.decrypt_message(&letter, b"for n1").expect("opens").as_slice(), b"secret");

@@ -81,8 +81,8 @@ impl ShardLinks {
         (priority, moving): (Priority, TransferKeepAlive<'_>),
     ) -> io::Result<(A, Bytes)> {
         let direction = if payload.is_empty() { Direction::In } else { Direction::Out };
-        let (head, flight) =
-            (encode_frame_head(message, payload)?, || self.0.line.begin_transfer(direction, priority, moving));
+        let head = encode_frame_head(message, payload)?;
+        let flight = || self.0.line.begin_transfer(direction, priority, moving);
         let _admission = flight().acquire_call_permit().await;
         // A shard can wait for its turn longer than the other node keeps a silent connection.
         let turn = || {
@@ -107,7 +107,8 @@ impl ShardLinks {
         flight: Flight<'_>,
         turn: Option<SemaphorePermit<'_>>,
     ) -> io::Result<(A, Bytes)> {
-        let (is_paced, sent_bytes) = (link.get_ref().1.alpn_protocol() == Some(ALPN_PACED), payload.len());
+        let is_paced = link.get_ref().1.alpn_protocol() == Some(ALPN_PACED);
+        let sent_bytes = payload.len();
         if let Some(turn) = turn.filter(|_| is_paced) {
             send_paced(&mut link, [head, payload], &flight, turn).await?;
         } else {
@@ -151,7 +152,8 @@ async fn send_paced(
     flight: &Flight<'_>,
     turn: SemaphorePermit<'_>,
 ) -> io::Result<()> {
-    let ((mut from, mut to), mut missing_bytes) = (tokio::io::split(link), payload.len());
+    let (mut from, mut to) = tokio::io::split(link);
+    let mut missing_bytes = payload.len();
     let sending = async {
         let _turn = turn;
         while !payload.is_empty() {
@@ -182,10 +184,11 @@ async fn receive_payload(
     if length == 0 {
         return Ok(Bytes::new());
     }
-    let ((mut from, mut to), mut payload) =
-        (tokio::io::split(link), buffer::aligned_with_capacity(length).limit(length));
+    let (mut from, mut to) = tokio::io::split(link);
+    let mut payload = buffer::aligned_with_capacity(length).limit(length);
     let asking = async {
-        let (_turn, mut left_bytes) = (flight.wait_for_turn().await, length);
+        let _turn = flight.wait_for_turn().await;
+        let mut left_bytes = length;
         while is_paced && left_bytes > 0 {
             let bytes = flight.wait_to_send_next_piece(left_bytes).await;
             left_bytes -= bytes;
@@ -248,7 +251,8 @@ pub async fn answer_call(link: &mut TlsConnection, message: &impl Message, mut p
     write_and_flush(link, head.chain(unasked)).await?;
     // A piece is stamped when it is asked for. Its wait for a full socket would otherwise count for the way here, and
     // the caller would ask for ever more.
-    let ((mut from, mut to), (asked, mut pieces)) = (tokio::io::split(link), mpsc::channel(PIECES_ASKED_MAX));
+    let (mut from, mut to) = tokio::io::split(link);
+    let (asked, mut pieces) = mpsc::channel(PIECES_ASKED_MAX);
     let listening = async move {
         while !payload.is_empty() {
             let (bytes, _) = timeout(ASKED_WITHIN, read_count_and_timestamp(&mut from, payload.len())).await??;
@@ -327,7 +331,8 @@ async fn wait_and_read_available_bytes(
     link: &mut (impl AsyncRead + Unpin),
     buffer: &mut impl BufMut,
 ) -> io::Result<usize> {
-    let (room, mut read) = (buffer.remaining_mut(), Some(link.read_buf(buffer).await?));
+    let room = buffer.remaining_mut();
+    let mut read = Some(link.read_buf(buffer).await?);
     while read.is_some() && buffer.has_remaining_mut() {
         if read == Some(0) {
             return Err(io::ErrorKind::UnexpectedEof.into());

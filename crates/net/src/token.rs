@@ -205,7 +205,8 @@ impl Token {
 
     fn in_session<T>(&self, work: impl FnOnce(&Session) -> Result<T, TokenError>) -> Result<T, TokenError> {
         let mut loaded = LOADED.lock().unwrap_or_else(PoisonError::into_inner);
-        let (Loaded { modules, wrong_pins }, path) = (&mut *loaded, &self.uri.module);
+        let Loaded { modules, wrong_pins } = &mut *loaded;
+        let path = &self.uri.module;
         // A PIN file that was written anew gets another try.
         let source = format!("{} {:?}", self.uri.as_str(), self.uri.pin_source.as_deref().map(Writing::from_pin_file));
         let tried: [u8; 32] = Sha256::new().chain_update(source).chain_update(&*self.pin).finalize().into();
@@ -245,7 +246,8 @@ impl Token {
 
     /// A broken token in another slot is no obstacle. It is told of only if no token fits.
     fn find_matching_slot(&self, module: &Pkcs11, reader: &Reader) -> Result<(Slot, Info), TokenError> {
-        let (mut found, mut fault) = (Vec::new(), None);
+        let mut found = Vec::new();
+        let mut fault = None;
         for slot in module.get_slots_with_token()? {
             match reader.read_token_info(slot) {
                 Ok(token) if token.has_flag(CKF_TOKEN_INITIALIZED) && self.uri.selects_token(&token) => {

@@ -62,7 +62,8 @@ type AnyError = Box<dyn Error + Send + Sync>;
 
 /// Serves for ever. The connections end when this is dropped.
 pub async fn serve(listener: TcpListener, answerer: RequestHandler) {
-    let (mut connections, turns) = (JoinSet::new(), Arc::new(Semaphore::new(ANSWERS_MAX)));
+    let mut connections = JoinSet::new();
+    let turns = Arc::new(Semaphore::new(ANSWERS_MAX));
     let mut shares = BTreeMap::<IpAddr, Arc<()>>::new();
     loop {
         tokio::select! {

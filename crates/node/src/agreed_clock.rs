@@ -74,7 +74,9 @@ impl AgreedClock {
 
     /// Updates the agreed time from the voters' recent readings.
     pub(crate) fn update_agreed_time(&self, voters: &[NodeId], passed: UnixMillis) {
-        let (now_ms, own, mut state) = (self.boottime_ms(), self.wall_time_at_boot_ms(), self.lock());
+        let now_ms = self.boottime_ms();
+        let own = self.wall_time_at_boot_ms();
+        let mut state = self.lock();
         let heard = voters.iter().filter_map(|voter| state.heard.get(voter));
         let heard = heard.filter(|heard| now_ms - heard.at_ms <= REACHABLE_MS);
         // A voter that kept running still knows the agreed time from before another voter went missing.
@@ -85,7 +87,8 @@ impl AgreedClock {
         (state.hears_majority, state.passed) = (origins.len() > middle, passed);
         if state.hears_majority {
             // The median lies between these, whatever the missing voters' clocks show.
-            let (low, high) = (origins[origins.len() - 1 - middle], origins[middle]);
+            let low = origins[origins.len() - 1 - middle];
+            let high = origins[middle];
             let before = state.agreed.or(told).or_else(|| (low.abs_diff(high) <= DOUBT_MS_MAX).then_some(own));
             state.agreed = before.map(|origin| origin.clamp(low, high));
         }
@@ -102,7 +105,8 @@ impl AgreedClock {
 
     /// See [`ForCertificates`].
     pub(crate) fn time_for_certificates(&self) -> UnixMillis {
-        let (agreed, state) = (self.wall(), self.lock());
+        let agreed = self.wall();
+        let state = self.lock();
         if state.hears_majority { agreed } else { self.machine.wall() }.max(state.passed)
     }
 
@@ -182,7 +186,8 @@ mod tests {
     /// for records and of the time for certificates.
     fn clock_errors_after_rounds(voters: u64, rounds: &[&[i64]]) -> (Option<i64>, i64) {
         let machine = Arc::new(Machine::default());
-        let (clock, voters) = (AgreedClock::new(Arc::clone(&machine) as _), Vec::from_iter((1..=voters).map(NodeId)));
+        let clock = AgreedClock::new(Arc::clone(&machine) as _);
+        let voters = Vec::from_iter((1..=voters).map(NodeId));
         for errors in rounds {
             machine.up_ms.fetch_add(60_000, Relaxed);
             machine.off_ms.store(errors[0], Relaxed);
@@ -215,7 +220,8 @@ mod tests {
     fn a_node_that_starts_while_a_voter_is_missing_learns_the_time_from_one_that_knows_it() {
         for (own, other) in [(240_000, 0), (YEAR, 0), (0, YEAR)] {
             let machine = Arc::new(Machine { off_ms: own.into(), ..Machine::default() });
-            let (clock, voters) = (AgreedClock::new(machine), [1, 2, 3].map(NodeId));
+            let clock = AgreedClock::new(machine);
+            let voters = [1, 2, 3].map(NodeId);
             clock.record_peer_reading(voters[0], (Some(START + own), None), 0);
             clock.record_peer_reading(voters[1], (Some(START + other), Some(other)), 0);
             clock.update_agreed_time(&voters, UnixMillis(0));

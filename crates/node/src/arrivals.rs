@@ -94,7 +94,8 @@ mod tests {
 
     #[test]
     fn the_rate_is_that_of_the_last_half_minute_of_work() {
-        let (arrivals, start) = (IncomingMoves::default(), Instant::now());
+        let arrivals = IncomingMoves::default();
+        let start = Instant::now();
         let sample = |second, brought| arrivals.lock().add_sample(start + Duration::from_secs(second), brought);
         (0..60).for_each(|second| sample(second, 0));
         arrivals.track_move(VolumeId(1));

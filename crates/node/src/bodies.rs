@@ -19,7 +19,8 @@ use crate::{budget::Claim, descriptors::DESCRIPTORS};
 /// Wraps the body of a gRPC call so that it fails when it times out, or when its bytes or its [weight] exceed the memory
 /// budget.
 pub(crate) fn with_time_and_memory_limits(claim: &Arc<Claim>, request: Request) -> Request {
-    let (uri, held) = (request.uri().clone(), Arc::clone(claim));
+    let uri = request.uri().clone();
+    let held = Arc::clone(claim);
     let mut scale = weight::Scale::new(move || request_descriptor(uri.path()));
     let weighed = move |piece: Result<Bytes, Status>| {
         let piece = piece?;

@@ -102,18 +102,24 @@ impl Claim {
     }
 
     fn reserve_bytes(&self, more: u64) -> Result<(), Refusal> {
-        let (mut held, kind, eighth) = (self.of.lock(), self.holder.1, self.of.shared_bytes / 8);
+        let mut held = self.of.lock();
+        let kind = self.holder.1;
+        let eighth = self.of.shared_bytes / 8;
         let of_kind = || held.iter().filter(|((_, other), _)| *other == kind).map(|(_, bytes)| *bytes);
-        let (all, alike, own) =
-            (held.values().sum::<u64>(), of_kind().sum::<u64>(), held.get(&self.holder).copied().unwrap_or(0));
+        let all = held.values().sum::<u64>();
+        let alike = of_kind().sum::<u64>();
+        let own = held.get(&self.holder).copied().unwrap_or(0);
         // Background work is never refused, so it may have begun on a full node. It counts like uploads, and takes neither
         // the eighth that they leave to reads nor that of calls.
         let held_by = |kind: Kind| held.iter().filter(|((_, of), _)| *of == kind).map(|(_, bytes)| *bytes).sum::<u64>();
-        let (uploads, reads) = (held_by(Kind::Upload), held_by(Kind::Read));
+        let uploads = held_by(Kind::Upload);
+        let reads = held_by(Kind::Read);
         let room = (6 * eighth).saturating_sub(uploads).min((7 * eighth).saturating_sub(uploads + reads));
         let background = self.of.background.bytes().min(4 * eighth).min(room);
-        let (all, alike) = (all + background, if kind == Kind::Upload { alike + background } else { alike });
-        let (all_max, alike_max) = (eighth * if kind == Kind::Call { 8 } else { 7 }, 6 * eighth);
+        let all = all + background;
+        let alike = if kind == Kind::Upload { alike + background } else { alike };
+        let all_max = eighth * if kind == Kind::Call { 8 } else { 7 };
+        let alike_max = 6 * eighth;
         // The second half of a kind's allowance is for callers that stay within an equal share, and for each one's first
         // stream. A call grows as it arrives, so it is judged by what it holds.
         let wanted = if kind == Kind::Call || own == 0 { own } else { own + more };

@@ -124,7 +124,8 @@ mod tests {
 
     #[test]
     fn a_node_stays_reachable_between_its_turns_and_only_an_answer_brings_it_back() {
-        let (beats, node) = (Heartbeats::default(), NodeId(2));
+        let beats = Heartbeats::default();
+        let node = NodeId(2);
         beats.record_ping_response(node, 0, PingResponse { unreached_node_ids: vec![3], ..ping_response_at(1) });
         beats.keep_fresh_while_skipped(node, 1000, 9000);
         assert!(beats.is_reachable(node, 10_000) && beats.fresh_answer(node, 10_000).is_some());

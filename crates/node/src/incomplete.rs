@@ -77,7 +77,8 @@ fn possible_gaps_of_call(call: &str) -> impl Iterator<Item = (Cause, AnswerGap)>
 }
 
 fn current_gaps_of_call(rows: &dyn Rows, call: &str) -> Result<BTreeSet<AnswerGap>, RowError> {
-    let (rules, unfilled) = (Rules::read(rows)?, indexes::list_unfilled(rows)?);
+    let rules = Rules::read(rows)?;
+    let unfilled = indexes::list_unfilled(rows)?;
     let open = possible_gaps_of_call(call).filter(|(cause, _)| match cause {
         Cause::RulesBefore(version) => rules.0 < *version,
         Cause::Unfilled(name) => unfilled.iter().any(|(index, _)| index.name == *name),

@@ -69,7 +69,8 @@ pub(crate) fn verify(
     let row: NodeRow = minicbor::decode(&request.node_row_cbor).map_err(|error| refused(error.to_string()))?;
     let shown = request.changes.into_iter().map(|change| {
         let salt = convert::parse_fixed_bytes("salt", &change.salt)?;
-        let (record, leaf) = (change.record.to_vec(), change.leaf.to_vec());
+        let record = change.record.to_vec();
+        let leaf = change.leaf.to_vec();
         Ok(VoterSuccession { record, salt, leaf, proof: change.tlog_proof, next: change.next_policy })
     });
     let shown = shown.collect::<Result<Vec<VoterSuccession>, Refusal>>()?;

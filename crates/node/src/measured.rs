@@ -54,7 +54,8 @@ impl ShardStore for MeasuredShards {
         shards: Vec<PutShard>,
         transfer: &strongroom_shardstore::TransferProgress,
     ) -> Result<(), PutError> {
-        let (begun, sizes) = (Instant::now(), shards.iter().map(|shard| shard.payload.len()).collect::<Vec<_>>());
+        let begun = Instant::now();
+        let sizes = shards.iter().map(|shard| shard.payload.len()).collect::<Vec<_>>();
         let outcome = self.0.send_all(shards, transfer).await;
         self.1.1.store(self.1.ms_since_start().max(1), Ordering::Relaxed);
         sizes.into_iter().for_each(|bytes| metrics::observe_shard_put(begun.elapsed(), bytes, outcome.is_ok()));
@@ -62,7 +63,8 @@ impl ShardStore for MeasuredShards {
     }
 
     async fn put(&self, shard: PutShard) -> Result<(), PutError> {
-        let (begun, bytes) = (Instant::now(), shard.payload.len());
+        let begun = Instant::now();
+        let bytes = shard.payload.len();
         let outcome = self.0.put(shard).await;
         self.1.1.store(self.1.ms_since_start().max(1), Ordering::Relaxed);
         metrics::observe_shard_put(begun.elapsed(), bytes, outcome.is_ok());

@@ -83,7 +83,8 @@ impl MetadataSpace {
     /// Old metadata folders that a restore or a migration left. They hold item keys, and no disposal reaches them.
     pub(crate) fn list_old_metadata_folders(&self) -> io::Result<Vec<String>> {
         let (Some(parent), Some(name)) = (self.folder.parent(), self.folder.file_name()) else { return Ok(Vec::new()) };
-        let (beginning, mut found) = (format!("{}-", name.to_string_lossy()), Vec::new());
+        let beginning = format!("{}-", name.to_string_lossy());
+        let mut found = Vec::new();
         for entry in fs::read_dir(parent)? {
             let entry = entry?;
             if entry.file_name().to_string_lossy().starts_with(&beginning) && entry.path().is_dir() {
@@ -145,7 +146,8 @@ impl VotersSpace {
         let now = Shortage { short_bytes: said.get(majority - 1).copied().filter(is_short), short: short.collect() };
         let mut known = self.lock();
         if now.short_bytes.is_some() != known.short_bytes.is_some() {
-            let (free_bytes, short) = (now.short_bytes, now.short_bytes.is_some());
+            let free_bytes = now.short_bytes;
+            let short = now.short_bytes.is_some();
             tracing::warn!(free_bytes, short, "room for metadata on a majority of the voters");
         }
         *known = now;
@@ -275,7 +277,8 @@ mod tests {
 
     #[test]
     fn a_majority_of_the_voters_has_the_room_that_counts() {
-        let (full, unknown) = (Some(0), None);
+        let full = Some(0);
+        let unknown = None;
         for (said, fits) in [
             (&[Some(GIB), Some(GIB), full][..], true),
             (&[Some(GIB), full, full], false),
@@ -298,7 +301,8 @@ mod tests {
 
     #[test]
     fn uploads_are_refused_first_and_what_frees_space_never() {
-        let (item, gateway) = (ItemId::new([1; 16]), NodeId(1));
+        let item = ItemId::new([1; 16]);
+        let gateway = NodeId(1);
         let description = Description {
             device: "D1".parse().expect("a name"),
             unit: "U1".parse().expect("a name"),
@@ -324,8 +328,10 @@ mod tests {
         let resume = Act::ResumeUpload(ResumeUpload { item, gateway });
         let label = Act::LabelItem(LabelItem { item, name: "place".to_owned(), value: "东街".to_owned() });
         let end = Act::EndSession(EndSession { session: SessionId::new([1; 16]), complete: true });
-        let (client, node) = (Actor::Client(KeyHash::new([1; 32])), Actor::Node(gateway));
-        let (uploads, acts) = (limits::METADATA_ROOM_FOR_UPLOADS, limits::METADATA_ROOM_FOR_ACTS);
+        let client = Actor::Client(KeyHash::new([1; 32]));
+        let node = Actor::Node(gateway);
+        let uploads = limits::METADATA_ROOM_FOR_UPLOADS;
+        let acts = limits::METADATA_ROOM_FOR_ACTS;
         for (actor, act, expected) in [
             (&client, open, uploads),
             (&client, resume.clone(), acts),

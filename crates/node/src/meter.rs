@@ -36,7 +36,8 @@ mod tests {
 
     #[test]
     fn a_rate_is_of_the_last_readings_since_the_total_fell() {
-        let (mut meter, mut now_ms) = (Meter::<3>::default(), 0);
+        let mut meter = Meter::<3>::default();
+        let mut now_ms = 0;
         let rates = [50, 50, 50, 60, 90, 90, 90, 5].map(|total| {
             now_ms += 1000;
             meter.note_total(now_ms, total);

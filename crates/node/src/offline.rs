@@ -564,7 +564,9 @@ mod tests {
             term: 9,
             disks: Vec::new(),
         };
-        let (cluster, root, key) = ("c1".repeat(16), "aa".repeat(32), "22".repeat(32));
+        let cluster = "c1".repeat(16);
+        let root = "aa".repeat(32);
+        let key = "22".repeat(32);
         let cbor = hex::decode(format!("8750{cluster}0284820304050607608183626e32085820{root}5820{key}09"));
         assert_eq!(
             survey_bytes_to_sign(&encode(&survey)),

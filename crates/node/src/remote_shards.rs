@@ -74,7 +74,8 @@ impl RemoteShards {
     ) -> Result<(Answer, Bytes), String> {
         let silence =
             if matches!(call, Call::Put(_) | Call::PutAll(_)) { self.deadlines.put } else { self.deadlines.get };
-        let (call, moving) = (ShardCall { call: Some(call) }, |until| transfer.mark_active_until(until));
+        let call = ShardCall { call: Some(call) };
+        let moving = |until| transfer.mark_active_until(until);
         let asked = Box::pin(self.links.call::<_, ShardAnswer>(&call, &payload, (transfer.priority, &moving)));
         match transfer.run_with_idle_timeout(silence, asked).await {
             Some(Ok((ShardAnswer { answer: Some(answer) }, payload))) => Ok((answer, payload)),
@@ -98,7 +99,8 @@ impl ShardStore for RemoteShards {
     }
 
     async fn send(&self, shard: PutShard, transfer: &TransferProgress) -> Result<(), PutError> {
-        let (disk, address) = (shard.disk, shard.address);
+        let disk = shard.disk;
+        let address = shard.address;
         let (message, payload) = put_request_to_wire(shard);
         match self.call_node(Call::Put(message), payload, transfer).await {
             Ok((Answer::Stored(ShardStored {}), _)) => Ok(()),
@@ -224,7 +226,8 @@ impl ShardPort {
     }
 
     async fn answer_excerpt(&self, message: GetShard) -> Result<(Answer, Bytes), Fault> {
-        let ((disk, address), here) = (read_request_from_wire(message)?, TransferProgress::begin(Priority::Foreground));
+        let (disk, address) = read_request_from_wire(message)?;
+        let here = TransferProgress::begin(Priority::Foreground);
         let (header, excerpt) =
             self.store.excerpt(disk, &address, &here).await.map_err(|error| read_error_to_fault(&error))?;
         let read = ShardExcerpt { found: Some(header_to_wire(&header)), payload_bytes: header.payload_bytes, excerpt };
@@ -476,7 +479,8 @@ mod tests {
 
     #[test]
     fn every_put_error_survives_the_wire() {
-        let (disk, address) = (DISK, sample_shard_address());
+        let disk = DISK;
+        let address = sample_shard_address();
         for error in [
             PutError::UnknownDisk { disk },
             PutError::PayloadSize { found: 0, max: PAYLOAD_BYTES_MAX },
@@ -493,7 +497,8 @@ mod tests {
 
     #[test]
     fn every_get_error_survives_the_wire() {
-        let (disk, address) = (DISK, sample_shard_address());
+        let disk = DISK;
+        let address = sample_shard_address();
         for error in [
             GetError::UnknownDisk { disk },
             GetError::NotFound { disk, address },

@@ -237,7 +237,8 @@ mod tests {
         assert!(checks_in(true).is_none() && first.wait_until_gone().now_or_never().is_none());
 
         assert!(checks_in(false).is_none() && first.wait_until_gone().now_or_never().is_some());
-        let (second, since) = (checks_in(true).expect("a ward again"), Instant::now());
+        let second = checks_in(true).expect("a ward again");
+        let since = Instant::now();
         second.wait_until_gone().await;
         assert_eq!(since.elapsed().as_secs(), SILENCE_MAX.as_secs());
         assert!(checks_in(true).is_some());

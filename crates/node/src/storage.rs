@@ -172,7 +172,8 @@ impl Storage {
     }
 
     async fn run_background_jobs(self: Arc<Self>) {
-        let (time, is_removed) = (|| self.wall_time_and_clock_row(), |disk| self.is_disk_removed(disk));
+        let time = || self.wall_time_and_clock_row();
+        let is_removed = |disk| self.is_disk_removed(disk);
         tokio::join!(
             Box::pin(certificates::run_reload_and_renewal(&self.member, None, &time)),
             Box::pin(disk_changes::keep_disks_matching_config(&self.member, self.config.clone(), &is_removed)),

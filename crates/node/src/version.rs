@@ -24,7 +24,9 @@ pub fn build_commit() -> &'static str {
 pub fn version_text() -> &'static str {
     static LINE: OnceLock<String> = OnceLock::new();
     LINE.get_or_init(|| {
-        let (version, commit, rules) = (env!("CARGO_PKG_VERSION"), build_commit(), rules::NEWEST);
+        let version = env!("CARGO_PKG_VERSION");
+        let commit = build_commit();
+        let rules = rules::NEWEST;
         format!("{version} (commit {commit}, data version {DATA_VERSION}, rules version {rules})")
     })
 }

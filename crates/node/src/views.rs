@@ -30,7 +30,8 @@ pub(crate) struct Views {
 impl Views {
     /// The views from the cached pings of the last few seconds.
     pub(crate) fn from_recent_pings(node: &Node) -> Self {
-        let (nodes, now_ms) = (node.directory.other_nodes_not_removed(node.id), node.boottime_ms());
+        let nodes = node.directory.other_nodes_not_removed(node.id);
+        let now_ms = node.boottime_ms();
         let ids = || nodes.iter().map(|row| row.id).chain([node.id]);
         Self {
             answers: ids().filter_map(|id| Some((id, node.beats.fresh_answer(id, now_ms)?))).collect(),
@@ -114,7 +115,8 @@ fn describe_clock_offset(ms: i64) -> String {
 }
 
 async fn fetch_fresh_view(node: &Node, other: NodeRow) -> Option<(NodeId, PingResponse)> {
-    let (mut client, request) = (node.meta_client(&other)?, PingRequest { probe: true, ..PingRequest::default() });
+    let mut client = node.meta_client(&other)?;
+    let request = PingRequest { probe: true, ..PingRequest::default() };
     Some((other.id, tokio::time::timeout(PROBE_TIMEOUT, client.ping(request)).await.ok()?.ok()?.into_inner()))
 }
 

@@ -50,7 +50,8 @@ mod tests {
 
     #[test]
     fn two_ledgers_of_one_size_are_a_fork() {
-        let (ours, mut twin) = (testing::cluster_with_proved_seal().1.verify().unwrap(), Cluster::new());
+        let ours = testing::cluster_with_proved_seal().1.verify().unwrap();
+        let mut twin = Cluster::new();
         let [.., last] = [(); 3].map(|()| twin.append_seal_record(&twin.sample_seal_facts()));
         assert_eq!(check_same_ledger([&ours, &ours], &[]), Ok(()));
         assert_eq!(

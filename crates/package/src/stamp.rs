@@ -256,7 +256,8 @@ impl<'a> Token<'a> {
         }
         let national = { reply }.read_content_info(NATIONAL_SIGNED_DATA).ok().filter(|_| suite == Suite::All);
         let mut signed = national.map_or_else(|| reply.read_content_info(SIGNED_DATA), Ok)?.read_content(SEQUENCE)?;
-        let (_version, _algorithms) = (signed.read_content(INTEGER)?, signed.read_content(SET)?);
+        let _version = signed.read_content(INTEGER)?;
+        let _algorithms = signed.read_content(SET)?;
         let info = signed.read_content_info(TST_INFO)?.read_content(OCTETS)?.0;
         let mut listed = signed.read_content(FIELD_0)?;
         let mut certificates = Vec::new();
@@ -270,7 +271,8 @@ impl<'a> Token<'a> {
     /// The certificate that the signed attributes name, if it signed them and they are about `info`.
     fn verified_signer(&self, check: CheckSignature) -> Result<&CertificateDer<'a>, StampError> {
         let mut fields = self.signer;
-        let (_version, _unsigned_name) = (fields.read_content(INTEGER)?, fields.read_whole_element()?);
+        let _version = fields.read_content(INTEGER)?;
+        let _unsigned_name = fields.read_whole_element()?;
         let digest = hash_function_for(self.suite, fields.read_content(SEQUENCE)?)?(self.info);
         let signed = fields.read_whole_element()?;
         let attributes = Der(signed).read_content(FIELD_0)?;
@@ -308,8 +310,9 @@ impl<'a> Token<'a> {
 /// The time of a `TSTInfo` that is about this digest and nonce.
 fn verified_stamp_time(info: &[u8], digest: Imprint, nonce: Option<u64>) -> Result<UnixMillis, StampError> {
     let mut info = Der(info).read_content(SEQUENCE)?;
-    let (_version, _policy, mut imprint) =
-        (info.read_content(INTEGER)?, info.read_content(OID)?, info.read_content(SEQUENCE)?);
+    let _version = info.read_content(INTEGER)?;
+    let _policy = info.read_content(OID)?;
+    let mut imprint = info.read_content(SEQUENCE)?;
     let ours = match imprint.read_content(SEQUENCE)?.read_content(OID)?.0 {
         SHA256 => Some(*digest.sha256.as_bytes()),
         SM3 => digest.sm3,
@@ -317,9 +320,11 @@ fn verified_stamp_time(info: &[u8], digest: Imprint, nonce: Option<u64>) -> Resu
     };
     let ours = ours.ok_or(StampError::OtherDigest)?;
     require(imprint.read_content(OCTETS)?.0 == ours, StampError::OtherDigest)?;
-    let (_serial, time) = (info.read_content(INTEGER)?, info.read_content(TIME)?.0);
-    let (_accuracy, _ordering, echoed) =
-        (info.read_content(SEQUENCE), info.read_content(BOOLEAN), info.read_content(INTEGER));
+    let _serial = info.read_content(INTEGER)?;
+    let time = info.read_content(TIME)?.0;
+    let _accuracy = info.read_content(SEQUENCE);
+    let _ordering = info.read_content(BOOLEAN);
+    let echoed = info.read_content(INTEGER);
     require(
         nonce.is_none_or(|nonce| echoed.is_ok_and(|echoed| echoed.0 == encode_integer_content(nonce))),
         StampError::OtherNonce,

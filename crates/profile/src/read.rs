@@ -515,7 +515,8 @@ fn read_act_rules(
 ) -> Vec<ActRule> {
     let sections = acts.read_subsection_list(act.name());
     let several = sections.len() > 1;
-    let (mut rules, mut purposes) = (Vec::new(), Vec::new());
+    let mut rules = Vec::new();
+    let mut purposes = Vec::new();
     for section in sections {
         let purpose = section.has_key("purpose").then(|| read_purpose(&section));
         match &purpose {

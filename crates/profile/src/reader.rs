@@ -285,7 +285,8 @@ impl<'a> Section<'a> {
     pub(super) fn read_minute_of_day(&self, key: &'static str) -> Option<u32> {
         let text = self.read_optional_text(key)?;
         let minute = text.split_once(':').and_then(|(hour, minute)| {
-            let (hour, minute) = (hour.parse::<u32>().ok()?, minute.parse::<u32>().ok()?);
+            let hour = hour.parse::<u32>().ok()?;
+            let minute = minute.parse::<u32>().ok()?;
             (hour < 24 && minute < 60).then_some(hour * 60 + minute)
         });
         if minute.is_none() {

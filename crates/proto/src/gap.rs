@@ -95,7 +95,8 @@ mod tests {
 
     #[test]
     fn each_gap_is_told_once_and_an_unknown_one_is_not_passed_over() {
-        let (gaps, mut headers) = (AnswerGaps::default(), MetadataMap::new());
+        let gaps = AnswerGaps::default();
+        let mut headers = MetadataMap::new();
         gaps.add_from_headers(&headers);
         assert!(gaps.warnings().is_empty());
         for names in ["recordings", "of-a-later-release,recordings"] {

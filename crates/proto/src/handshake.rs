@@ -126,7 +126,8 @@ pub(crate) fn refuse_unknown_fields(shape: &'static Shape, request: &[u8]) -> Re
 }
 
 fn describe_if_unknown(found: &Found<'_>) -> Option<Message> {
-    let (within, number) = (found.within.name, found.number);
+    let within = found.within.name;
+    let number = found.number;
     let Some(field) = found.field else {
         return Some(msg!("request-field-unknown", number, within, release = Release::OWN.to_string()));
     };

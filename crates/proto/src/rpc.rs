@@ -493,7 +493,8 @@ mod tests {
         let heard = Arc::new(Mutex::new(None));
         let served = ServiceMethods::new([client_streaming::<_, ()>(&heard, |heard, request| {
             Box::pin(async move {
-                let (mut messages, mut count) = (request.into_inner(), 0);
+                let mut messages = request.into_inner();
+                let mut count = 0;
                 let end = loop {
                     match messages.message().await {
                         Ok(Some(())) => count += 1,

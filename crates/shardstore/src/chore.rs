@@ -72,7 +72,8 @@ pub(crate) fn run_erase_chore(shared: &Shared, queue: &Queue, chore: &Chore) -> 
     if let Some(why) = shared.stop_writes_if_marker_gone().err().or_else(|| shared.failed.get().cloned()) {
         return Err(EraseError::DiskFailed { disk: shared.disk, why });
     }
-    let (index, failed) = (&shared.index, |error| shared.stop_on_index_error(&error));
+    let index = &shared.index;
+    let failed = |error| shared.stop_on_index_error(&error);
     let scopes = |list: &EraseList| -> Vec<_> {
         list.targets().iter().filter_map(|target| EraseScope::from_target(shared.disk, *target)).collect()
     };

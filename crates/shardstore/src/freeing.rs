@@ -270,7 +270,8 @@ mod tests {
 
     #[test]
     fn the_list_merges_its_ranges_and_has_fixed_bytes() {
-        let (disk, mut list) = (DiskId::new([7; 16]), Freed::default());
+        let disk = DiskId::new([7; 16]);
+        let mut list = Freed::default();
         [5, 1, 3, 2, 2].into_iter().for_each(|number| list.insert(number));
         assert_eq!((0..7).filter(|number| list.contains(*number)).collect::<Vec<_>>(), [1, 2, 3, 5]);
         let bytes = list.encode(disk);

@@ -278,7 +278,8 @@ impl Shared {
 
     /// Punches holes over the payloads, and syncs each segment. Returns the segments that are missing.
     fn punch_payloads_and_sync(&self, shards: &[Placed]) -> Result<BTreeSet<u64>, PunchError> {
-        let (mut by_segment, mut missing) = (BTreeMap::<u64, Vec<&Placed>>::new(), BTreeSet::new());
+        let mut by_segment = BTreeMap::<u64, Vec<&Placed>>::new();
+        let mut missing = BTreeSet::new();
         for shard in shards {
             by_segment.entry(shard.1.segment).or_default().push(shard);
         }

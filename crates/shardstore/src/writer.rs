@@ -130,7 +130,8 @@ impl Writer {
 
     /// Works until the queue is closed and empty.
     pub(crate) fn run(mut self) {
-        let (_end, shared) = (EndOfService(Arc::clone(&self.queue)), Arc::clone(&self.shared));
+        let _end = EndOfService(Arc::clone(&self.queue));
+        let shared = Arc::clone(&self.shared);
         while let Some(work) = self.queue.wait_and_take_next_work(self.group_bytes) {
             let _running = shared.running.track_operation();
             // This marks a missing disk as failed, and each job below then reports that.

@@ -37,7 +37,8 @@ pub(crate) fn spawn_bay_watcher(service: &Arc<Service>) {
                     let progress = Progress::new(Phase::Reading);
                     service.board.set_bay_progress(&bay.name, vec![Arc::clone(&progress)]);
                     *docked = Some((plug.clone(), Arc::clone(&progress)));
-                    let (service, bay) = (Arc::clone(&service), bay.name.clone());
+                    let service = Arc::clone(&service);
+                    let bay = bay.name.clone();
                     spawn_detached_thread(move || {
                         run_card_docking(&service, bay, Card::from_bay_entry(entry, plug), progress)
                     });

@@ -30,7 +30,8 @@ pub(crate) fn is_blank_check_pending(service: &Service, id: &str) -> bool {
 
 /// Runs a check on each processor, the oldest copy first. It never returns.
 pub(crate) async fn keep_checking_new_copies(service: Arc<Service>) {
-    let (mut running, at_once) = (JoinSet::new(), std::thread::available_parallelism().map_or(1, usize::from));
+    let mut running = JoinSet::new();
+    let at_once = std::thread::available_parallelism().map_or(1, usize::from);
     loop {
         while running.len() < at_once
             && let Some(entry) = service.spool.claim_oldest_for_blank_check(|slot| is_check_due(&service, slot))

@@ -173,10 +173,12 @@ impl Board {
     }
 
     pub(crate) fn status(&self, config: &Config, spool: &Spool, link: &Link, lang: Lang) -> Status {
-        let (contact, load, shown) =
-            (link.contact_state(), spool.measure_backlog_and_room(link.client().now()), lock(&self.0).clone());
+        let contact = link.contact_state();
+        let load = spool.measure_backlog_and_room(link.client().now());
+        let shown = lock(&self.0).clone();
         let roster = contact.roster.unwrap_or_default();
-        let (mut bays, mut departed) = (Vec::new(), Vec::new());
+        let mut bays = Vec::new();
+        let mut departed = Vec::new();
         spool.with_all_entries(|slots| {
             let mut troubles = BTreeMap::<(&str, String), (String, BTreeMap<Trouble, Message>)>::new();
             for (slot, (trouble, detail)) in slots.values().filter_map(|slot| Some((slot, slot.trouble.as_ref()?))) {
@@ -187,15 +189,17 @@ impl Board {
                 of_camera.entry(*trouble).or_insert_with(|| detail.clone());
             }
             for bay in config.bay_and_folder_names() {
-                let (shown, is_folder) =
-                    (shown.get(bay).map_or(&[][..], Vec::as_slice), config.folders.iter().any(|one| one.name == bay));
+                let shown = shown.get(bay).map_or(&[][..], Vec::as_slice);
+                let is_folder = config.folders.iter().any(|one| one.name == bay);
                 let damaged = spool.first_damaged_entry_path().filter(|_| bays.is_empty());
                 let mut own =
                     BTreeMap::from_iter(damaged.map(|path| (Trouble::SpoolFailed, Message::text(path.display()))));
                 let now = build_bay_tile(shown, BTreeMap::new(), slots, &roster, lang);
-                let (mut device, mut officer) = (now.device, now.officer);
+                let mut device = now.device;
+                let mut officer = now.officer;
                 for ((_, camera), (holder, found)) in troubles.extract_if(.., |(at, _), _| *at == bay) {
-                    let (camera, holder) = (Some(camera), Some(holder).filter(|name| !name.is_empty()));
+                    let camera = Some(camera);
+                    let holder = Some(holder).filter(|name| !name.is_empty());
                     if device == camera || (device.is_none() && !now.docked) {
                         (device, officer) = (camera, holder);
                         own.extend(found);
@@ -236,8 +240,11 @@ fn build_bay_tile(
     roster: &Roster,
     lang: Lang,
 ) -> Tile {
-    let (mut tile, mut reading, mut size_bytes, mut unsent_bytes, mut is_spooled) =
-        (Tile::default(), None, 0, 0, false);
+    let mut tile = Tile::default();
+    let mut reading = None;
+    let mut size_bytes = 0;
+    let mut unsent_bytes = 0;
+    let mut is_spooled = false;
     for progress in shown.iter().map(|progress| lock(progress)) {
         let is_red = !progress.troubles.is_empty();
         if progress.left_at.is_some_and(|at| !is_red || at.elapsed() > RED_AFTER_LEAVING) {
@@ -291,7 +298,8 @@ fn build_bay_tile(
         TileProblem { trouble: trouble.name().to_owned(), cause, remedy, detail: lang.render(&detail) }
     };
     let (percent, minutes_left) = reading.unwrap_or_else(|| (percent(size_bytes - unsent_bytes, size_bytes), None));
-    let (must_stay, troubles) = (tile.must_stay || reading.is_some(), troubles.into_iter().map(told).collect());
+    let must_stay = tile.must_stay || reading.is_some();
+    let troubles = troubles.into_iter().map(told).collect();
     Tile { state, percent, minutes_left, must_stay, troubles, ..tile }
 }
 
@@ -324,7 +332,9 @@ impl Tile {
     /// How far it is, in words.
     #[must_use]
     pub fn describe_progress(&self) -> Message {
-        let (sealed, files, deleted) = (self.sealed, self.files, self.deleted);
+        let sealed = self.sealed;
+        let files = self.files;
+        let deleted = self.deleted;
         let parts = [
             (files > 0).then(|| msg!("wall-count", sealed, files)),
             self.minutes_left.map(|minutes| msg!("wall-minutes-left", minutes)),

@@ -43,7 +43,8 @@ pub(crate) fn plan_clearing<'a>(
     let Conditions { is_switched_on: true, has_policy: true, has_trouble: false } = conditions else { return None };
     let mut clearing = Vec::new();
     for file in files {
-        let (state, read) = (file.state?, file.read?);
+        let state = file.state?;
+        let read = file.read?;
         match file.confirmed? {
             Confirmed::Stored(receipt) if (receipt.blake3, receipt.size_bytes) == (read, state.size_bytes) => {
                 clearing.extend(file.is_clearable.then(|| (file.path.to_owned(), state, receipt.item)));
@@ -154,8 +155,8 @@ mod tests {
             );
         }
 
-        let (clearing, mut deleted) =
-            (decided(ALL_WELL, Some(2), Some(&stored_confirmation(2, 4))).expect("both go"), 0);
+        let clearing = decided(ALL_WELL, Some(2), Some(&stored_confirmation(2, 4))).expect("both go");
+        let mut deleted = 0;
         clearing.delete_files(|| false, &mut deleted).expect_err("another card is in the bay");
         fs::write(&paths[1], "film goes on").expect("writes");
         clearing.delete_files(|| true, &mut deleted).expect("deletes");

@@ -413,7 +413,8 @@ impl Docking {
 
 impl Drop for Docking {
     fn drop(&mut self) {
-        let (spool, mut is_short) = (&self.service.spool, false);
+        let spool = &self.service.spool;
+        let mut is_short = false;
         for file in &mut self.files {
             if let Some((id, _)) = file.taken.take_if(|(id, _)| !spool.has_receipt_or_intact_copy(id)) {
                 spool.forget_entry_without_copy(&id);

@@ -61,7 +61,8 @@ pub(crate) fn spawn_folder_watchers(service: &Arc<Service>) {
     for index in 0..service.config.folders.len() {
         let service = Arc::clone(service);
         spawn_detached_thread(move || {
-            let (folder, scan) = (&service.config.folders[index], Progress::new(Phase::Scanning));
+            let folder = &service.config.folders[index];
+            let scan = Progress::new(Phase::Scanning);
             let mut watch = Watch {
                 service: &service,
                 folder,
@@ -100,7 +101,8 @@ impl Watch<'_> {
         troubles.extend(is_revoked.then(|| (Trouble::Revoked, Message::none())));
         let cameras = if is_revoked { BTreeMap::new() } else { self.plan_and_mark_files_by_camera(&ready) };
         let foreign = self.seen.iter().filter(|(_, seen)| seen.step == Step::Foreign).map(|(path, _)| path);
-        let (count, first) = (foreign.clone().count(), foreign.min());
+        let count = foreign.clone().count();
+        let first = foreign.min();
         troubles
             .extend(first.map(|path| (Trouble::Foreign, msg!("station-folder-foreign", count, path = path.display()))));
         let mut scan = lock(&self.scan);

@@ -160,7 +160,8 @@ impl Link {
         match fetched {
             Ok((roster, clock_offset_ms)) => {
                 contact.clock_offset_ms = clock_offset_ms.or(contact.clock_offset_ms);
-                let (roster, before) = (Arc::new(roster), contact.roster.take());
+                let roster = Arc::new(roster);
+                let before = contact.roster.take();
                 (contact.roster, contact.why_not) = (Some(Arc::clone(&roster)), Message::none());
                 drop(contact);
                 if before.as_ref() != Some(&roster) {
@@ -174,9 +175,11 @@ impl Link {
     }
 
     async fn fetch_roster(&self) -> Result<(Roster, Option<i64>), ClientError> {
-        let (mut roster, mut page_token) = (Roster::default(), Bytes::new());
+        let mut roster = Roster::default();
+        let mut page_token = Bytes::new();
         loop {
-            let (unit_id, asked_at) = (self.unit.to_string(), Instant::now());
+            let unit_id = self.unit.to_string();
+            let asked_at = Instant::now();
             let page = self.client().ask(ListRosterRequest { unit_id, page_size: 1000, page_token }).await?;
             let offset_ms = self.client().now().ms_since(UnixMillis(page.now_unix_ms));
             for device in page.devices {
@@ -266,8 +269,8 @@ impl Link {
         let closed = || -> Vec<_> {
             lock(&self.dockings).values().filter(|(_, is_open)| !is_open).map(|(row, _)| row.clone()).collect()
         };
-        let (ids, roster) =
-            (closed().into_iter().map(|row| row.id).collect::<BTreeSet<_>>(), self.roster().ok_or(Missed::Outage)?);
+        let ids = closed().into_iter().map(|row| row.id).collect::<BTreeSet<_>>();
+        let roster = self.roster().ok_or(Missed::Outage)?;
         self.report_new_dockings().await?;
         if ids.is_empty() {
             return Ok(());

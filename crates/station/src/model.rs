@@ -107,7 +107,8 @@ impl CameraModel {
         if (date.len(), time.len()) != (8, 6) {
             return None;
         }
-        let (day, clock) = ([&date[..4], &date[4..6], &date[6..]], [&time[..2], &time[2..4], &time[4..]]);
+        let day = [&date[..4], &date[4..6], &date[6..]];
+        let clock = [&time[..2], &time[2..4], &time[4..]];
         let as_utc: UnixMillis = format!("{}T{}+00:00", day.join("-"), clock.join(":")).parse().ok()?;
         Some(as_utc.plus_ms(-60_000 * i64::from(self.utc_offset_minutes)))
     }

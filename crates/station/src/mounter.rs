@@ -102,7 +102,8 @@ pub fn run(config: Config, now: fn() -> UnixMillis) -> Result<Infallible, Failur
 }
 
 fn reset_mounts_and_bind_socket(config: &Config) -> io::Result<UnixListener> {
-    let (cards, socket) = (config.mounts.join(CARDS), config.mounts.join(SOCKET));
+    let cards = config.mounts.join(CARDS);
+    let socket = config.mounts.join(SOCKET);
     fs::DirBuilder::new().recursive(true).mode(0o750).create(&cards)?;
     config.bays.iter().try_for_each(|bay| file::remove_if_exists(&config.mounts.join(&bay.name)))?;
     fs::read_dir(&cards)?.flatten().for_each(|left| unmount_and_remove_folders(&left.path()));
@@ -114,8 +115,11 @@ fn reset_mounts_and_bind_socket(config: &Config) -> io::Result<UnixListener> {
 
 impl Mounter {
     fn keep_mounting_cards_in_bay(&self, index: usize) {
-        let (bay, card) = (&self.config.bays[index], &self.cards[index]);
-        let (mut before, mut since, mut away_polls) = (None::<Device>, Instant::now(), 0_u32);
+        let bay = &self.config.bays[index];
+        let card = &self.cards[index];
+        let mut before = None::<Device>;
+        let mut since = Instant::now();
+        let mut away_polls = 0_u32;
         let mut unlocked = None::<(&str, Note)>;
         loop {
             sleep(POLL_INTERVAL);
@@ -219,7 +223,8 @@ impl Mounter {
     /// Makes the card that a connection names writable, until the service has no more to say or has ended.
     fn serve_writable_request(&self, mut stream: &UnixStream) -> io::Result<()> {
         stream.set_read_timeout(Some(10 * PROGRAM_TIMEOUT))?;
-        let (mut lines, mut name) = (BufReader::new(stream.take(OUTPUT_BYTES_MAX)), String::new());
+        let mut lines = BufReader::new(stream.take(OUTPUT_BYTES_MAX));
+        let mut name = String::new();
         lines.read_line(&mut name)?;
         let said =
             |done: io::Result<()>| done.map_or_else(|error| error.to_string().replace('\n', " "), |()| DONE.to_owned());
@@ -288,7 +293,9 @@ fn device_node_path(place: &Place) -> PathBuf {
 fn run_for_output_with_timeout(command: &mut Command) -> io::Result<String> {
     let memory =
         || Ok::<_, io::Error>(fs::File::from(rustix::fs::memfd_create("output", rustix::fs::MemfdFlags::CLOEXEC)?));
-    let (out, errors, began) = (memory()?, memory()?, Instant::now());
+    let out = memory()?;
+    let errors = memory()?;
+    let began = Instant::now();
     let mut child = command.stdin(Stdio::null()).stdout(out.try_clone()?).stderr(errors.try_clone()?).spawn()?;
     let status = loop {
         match child.try_wait()? {
@@ -298,7 +305,8 @@ fn run_for_output_with_timeout(command: &mut Command) -> io::Result<String> {
         }
         sleep(Duration::from_millis(20));
     };
-    let (mut file, mut bytes) = (if status.success() { out } else { errors }, Vec::new());
+    let mut file = if status.success() { out } else { errors };
+    let mut bytes = Vec::new();
     file.rewind()?;
     file.take(OUTPUT_BYTES_MAX).read_to_end(&mut bytes)?;
     let text = String::from_utf8_lossy(&bytes).into_owned();

@@ -43,7 +43,8 @@ struct State {
 
 impl Orders {
     pub(crate) fn open(state: &Path) -> io::Result<Self> {
-        let (register, (stopped, recovering)) = (HeldCopiesReporter::open(state)?, Default::default());
+        let register = HeldCopiesReporter::open(state)?;
+        let (stopped, recovering) = Default::default();
         let state = Mutex::new(State { register, last: None, return_count: 0, stopped, recovering });
         Ok(Self { state, to_check: Default::default() })
     }
@@ -102,10 +103,12 @@ impl State {
         if std::mem::replace(&mut self.return_count, return_count) != return_count {
             self.register.force_full_resync();
         }
-        let (roster, mut ids) = (link.roster().ok_or(Missed::Outage)?, HashMap::<ItemDigest, Vec<Id>>::new());
+        let roster = link.roster().ok_or(Missed::Outage)?;
+        let mut ids = HashMap::<ItemDigest, Vec<Id>>::new();
         let mut held: Vec<_> = spool.with_all_entries(|slots| {
             let held = slots.values().map(|slot| {
-                let (entry, camera) = (&slot.entry, roster.identify_camera(&slot.entry.claims));
+                let entry = &slot.entry;
+                let camera = roster.identify_camera(&slot.entry.claims);
                 ids.entry(entry.known.blake3).or_default().push(entry.id.clone());
                 HeldCopy {
                     blake3: entry.known.blake3.into(),
@@ -140,7 +143,8 @@ impl State {
     }
 
     fn follow_order_for_copy(&mut self, service: &Service, (blake3, copy): (ItemDigest, &RegisteredCopy), ids: &[Id]) {
-        let (spool, item) = (&service.spool, ItemId::try_from(&copy.item_id[..]).ok());
+        let spool = &service.spool;
+        let item = ItemId::try_from(&copy.item_id[..]).ok();
         let sealed =
             || ids.iter().filter(|id| spool.find_remembered_file(id).is_some_and(|known| known.item.is_some()));
         match copy.order() {

@@ -100,7 +100,8 @@ pub(crate) fn plan_card_with_history<'a>(
     // The register, or a USB id that a model names, tells a camera, however much else lies on its card.
     let is_enough = |(fitting, model): &(usize, &CameraModel)| {
         let others = recordings.iter().filter(|file| model.parse_path_fields(&file.within).is_none());
-        let (lacking, mut strangers) = ((recordings.len() / 2 + 1).saturating_sub(*fitting), 0);
+        let lacking = (recordings.len() / 2 + 1).saturating_sub(*fitting);
+        let mut strangers = 0;
         // Copies that were handed out do not make a stick a camera.
         let asking = if *fitting > 0 { Asking::Cluster } else { Asking::Station };
         let taken = others.map(|file| was_taken(file, asking)).take_while(|was_taken| {
@@ -290,7 +291,8 @@ mod tests {
 
     #[test]
     fn a_registered_camera_is_taken_whatever_most_of_its_files_are_called() {
-        let (models, plugged) = (model::built_in_camera_models(), Plugged { usb_ids: &[], is_registered: true });
+        let models = model::built_in_camera_models();
+        let plugged = Plugged { usb_ids: &[], is_registered: true };
         for (names, clearable) in [(&["@080000_1.amr", "A/1.amr", "A/2.amr"][..], 1), (&["A/1.amr"], 0)] {
             let card = temp_card_with_files(names);
             assert!(plan_card(card.path(), &[], &models).is_foreign);
@@ -306,10 +308,8 @@ mod tests {
 
     #[test]
     fn a_small_file_that_the_model_names_is_taken_and_files_of_two_cameras_are_disputed() {
-        let (card, models) = (
-            temp_card_with_files(&["@080000_1.amr", "B2_00000120260105090000_1.amr"]),
-            model::built_in_camera_models(),
-        );
+        let card = temp_card_with_files(&["@080000_1.amr", "B2_00000120260105090000_1.amr"]);
+        let models = model::built_in_camera_models();
         fs::write(card.path().join("A1_00000120260105100000_2.DAT"), [0, 1]).expect("writes");
         let files = plan_card(card.path(), &[], &models).files;
         assert_eq!(

@@ -44,7 +44,9 @@ pub(crate) fn compute_file_id_and_state(found: &FoundFile, claims: &Claims) -> i
 
 /// The digest of what a copy in the spool holds.
 pub(crate) fn hash_spooled_copy(path: &Path, key: Option<&Key>) -> io::Result<ItemDigest> {
-    let (file, mut hash, mut piece) = (open_regular_file(path)?, blake3::Hasher::new(), Vec::new());
+    let file = open_regular_file(path)?;
+    let mut hash = blake3::Hasher::new();
+    let mut piece = Vec::new();
     while (&file).take(PIECE_BYTES as u64).read_to_end(&mut piece)? > 0 {
         key.iter().for_each(|key| key.apply_keystream(hash.count(), &mut piece));
         hash.update(&piece);
@@ -62,7 +64,8 @@ pub(crate) fn hash_and_optionally_copy(
 ) -> Result<ItemDigest, Fault> {
     let file = open_regular_file(path).map_err(Fault::Source)?;
     fadvise(&file, 0, None, Advice::DontNeed).map_err(|error| Fault::Source(error.into()))?;
-    let (mut hash, mut piece) = (blake3::Hasher::new(), Vec::with_capacity(PIECE_BYTES));
+    let mut hash = blake3::Hasher::new();
+    let mut piece = Vec::with_capacity(PIECE_BYTES);
     while hash.count() <= size_bytes {
         piece.clear();
         if (&file).take(PIECE_BYTES as u64).read_to_end(&mut piece).map_err(Fault::Source)? == 0 {

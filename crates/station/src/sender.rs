@@ -50,7 +50,9 @@ impl OverQuota {
 }
 
 pub(crate) async fn keep_sending_entries(service: Arc<Service>) {
-    let (mut running, over_quota, mut probed) = (JoinSet::new(), Arc::new(OverQuota::default()), Instant::now());
+    let mut running = JoinSet::new();
+    let over_quota = Arc::new(OverQuota::default());
+    let mut probed = Instant::now();
     // All bays share the room for uploads.
     let batches = Batches::new();
     loop {
@@ -62,8 +64,10 @@ pub(crate) async fn keep_sending_entries(service: Arc<Service>) {
             && service.link.is_online()
             && let Some((entry, source)) = service.spool.claim_next_to_send()
         {
-            let (service, over_quota) = (Arc::clone(&service), Arc::clone(&over_quota));
-            let (room, batches) = (batches.wait_for_room(entry.size_bytes).await, Arc::clone(&batches));
+            let service = Arc::clone(&service);
+            let over_quota = Arc::clone(&over_quota);
+            let room = batches.wait_for_room(entry.size_bytes).await;
+            let batches = Arc::clone(&batches);
             running.spawn(async move {
                 let _room = room;
                 match Box::pin(upload_entry(&service, &entry, source, &over_quota, batches)).await {
@@ -225,7 +229,8 @@ fn build_original_details(service: &Service, entry: &Entry) -> Result<OriginalDe
 pub(crate) async fn reconcile_sealed_copies_daily(service: Arc<Service>) {
     let Service { link, spool, config, .. } = &*service;
     loop {
-        let (began, return_count) = (Instant::now(), link.contact_state().return_count.max(1));
+        let began = Instant::now();
+        let return_count = link.contact_state().return_count.max(1);
         let sealed = |entry: &Entry| entry.known.item.map(|item| (entry.id.clone(), item, entry.taken_at));
         for (id, item, taken_at) in
             spool.with_all_entries(|slots| slots.values().filter_map(|slot| sealed(&slot.entry)).collect::<Vec<_>>())

@@ -54,7 +54,8 @@ impl Service {
             TryLockError::WouldBlock => Failure::failed(msg!("station-runs-already", path = state.display())),
             TryLockError::Error(error) => failed()(error),
         })?;
-        let (spool, link) = (Spool::open(&config).map_err(failed())?, Link::open(&config, cluster).map_err(failed())?);
+        let spool = Spool::open(&config).map_err(failed())?;
+        let link = Link::open(&config, cluster).map_err(failed())?;
         let orders = Orders::open(&state).map_err(failed())?;
         Ok(Self { config, spool, link, orders, board: Board::default(), runtime: Handle::current(), _lock: lock })
     }

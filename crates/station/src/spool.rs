@@ -116,7 +116,8 @@ impl Spool {
             bell: Notify::new(),
             damaged: Mutex::default(),
         };
-        let (earlier, folder) = (spool.state.join("spool"), spool.state.join(FOLDER));
+        let earlier = spool.state.join("spool");
+        let folder = spool.state.join(FOLDER);
         ["spool", FOLDER, "known", "left", "suspect"]
             .into_iter()
             .try_for_each(|name| file::create_folder_durably(&spool.state.join(name)))?;
@@ -158,7 +159,8 @@ impl Spool {
         }
         entries.sort_by_key(|entry| entry.taken_at);
         for entry in entries {
-            let (id, Remembered { reads, item, .. }) = (entry.id.clone(), entry.known);
+            let id = entry.id.clone();
+            let Remembered { reads, item, .. } = entry.known;
             let has_copy = spool.has_copy(&id)?;
             lock(&spool.slots).insert(entry, None);
             match (has_copy, item, reads) {
@@ -240,23 +242,23 @@ impl Spool {
 
     /// The empty copy with its key; none where there is no room.
     pub(crate) fn create_empty_copy(&self, id: &str, size_bytes: u64) -> io::Result<Option<(File, Key)>> {
-        let (free_bytes, mut slots) = (self.disk_free_bytes()?, lock(&self.slots));
+        let free_bytes = self.disk_free_bytes()?;
+        let mut slots = lock(&self.slots);
         if size_bytes > self.unreserved_room_bytes(&slots, free_bytes) {
             return Ok(None);
         }
         slots.stored_bytes += size_bytes;
         slots.begun.insert(id.to_owned(), size_bytes);
         drop(slots);
-        let (key, path) = (
-            Key::create(&self.entry_file_path_with_extension(id, "key"))?,
-            self.entry_file_path_with_extension(id, "enc"),
-        );
+        let key = Key::create(&self.entry_file_path_with_extension(id, "key"))?;
+        let path = self.entry_file_path_with_extension(id, "enc");
         file::remove_if_exists(&path)?;
         Ok(Some((File::options().read(true).write(true).create_new(true).open(path)?, key)))
     }
 
     pub(crate) fn measure_space(&self) -> io::Result<Room> {
-        let (free_bytes, slots) = (self.disk_free_bytes()?, lock(&self.slots));
+        let free_bytes = self.disk_free_bytes()?;
+        let slots = lock(&self.slots);
         let sealed_bytes = slots.by_id.values().filter(|slot| slot.is_sealed()).map(|slot| slot.entry.size_bytes).sum();
         Ok(Room {
             free_bytes: self.unreserved_room_bytes(&slots, free_bytes),
@@ -472,11 +474,14 @@ impl Spool {
     }
 
     pub(crate) fn measure_backlog_and_room(&self, now: UnixMillis) -> Load {
-        let (free_bytes, slots) = (self.disk_free_bytes().unwrap_or(0), lock(&self.slots));
+        let free_bytes = self.disk_free_bytes().unwrap_or(0);
+        let slots = lock(&self.slots);
         let mut load = Load { room_bytes: self.room_within_limit_bytes(&slots, free_bytes), ..Load::default() };
-        let (mut taken_bytes, mut span_ms) = (0, DAY_MS);
+        let mut taken_bytes = 0;
+        let mut span_ms = DAY_MS;
         for slot in slots.by_id.values() {
-            let (size_bytes, age_ms) = (slot.entry.size_bytes, now.ms_since(slot.entry.taken_at).max(0).unsigned_abs());
+            let size_bytes = slot.entry.size_bytes;
+            let age_ms = now.ms_since(slot.entry.taken_at).max(0).unsigned_abs();
             (taken_bytes, span_ms) = (taken_bytes + size_bytes, span_ms.max(age_ms));
             if slot.is_sealed() {
                 load.room_bytes += size_bytes;
@@ -550,7 +555,9 @@ impl Spool {
 impl Slots {
     fn insert(&mut self, entry: Entry, source: Option<PathBuf>) {
         self.stored_bytes += if source.is_none() { entry.size_bytes } else { 0 };
-        let (id, blank_check, advised_at) = (entry.id.clone(), BlankCheck::NotBegun(Instant::now()), OnceCell::new());
+        let id = entry.id.clone();
+        let blank_check = BlankCheck::NotBegun(Instant::now());
+        let advised_at = OnceCell::new();
         let slot = Slot { entry, source, turn: Turn::Held, sent_bytes: 0, trouble: None, blank_check, advised_at };
         self.by_id.insert(id, slot);
     }

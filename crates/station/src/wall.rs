@@ -39,7 +39,8 @@ pub fn find_listen_address(config: &Config) -> SocketAddr {
 pub fn fetch_station_status(config: &Config, lang: Lang) -> Result<Status, Failure> {
     let address = find_listen_address(config);
     let ask = || -> io::Result<Status> {
-        let (mut stream, mut answer) = (TcpStream::connect_timeout(&address, TIMEOUT)?, String::new());
+        let mut stream = TcpStream::connect_timeout(&address, TIMEOUT)?;
+        let mut answer = String::new();
         stream.set_read_timeout(Some(TIMEOUT))?;
         stream.write_all(
             format!("GET {}/status HTTP/1.0\r\nHost: localhost\r\n\r\n", lang.pick_english_or_chinese("/en", ""))
@@ -56,7 +57,8 @@ pub fn fetch_station_status(config: &Config, lang: Lang) -> Result<Status, Failu
 pub(crate) async fn listen(config: &Config) -> Result<TcpListener, Failure> {
     let failed = |error: io::Error| Failure::failed(msg!("address-listen-failed", address = config.wall, error));
     let listener = TcpListener::bind(config.wall).await.map_err(failed)?;
-    let (address, path) = (listener.local_addr().map_err(failed)?, config.state.join(ADDRESS_FILE));
+    let address = listener.local_addr().map_err(failed)?;
+    let path = config.state.join(ADDRESS_FILE);
     if config.wall.port() == 0 {
         file::replace_atomically(&path, address.to_string().as_bytes())
             .map_err(Failure::file_error_mapper("write", &path))?;
@@ -107,8 +109,9 @@ async fn answer_request(With(service): With<Arc<Service>>, request: Request) -> 
 /// Connection, backlog and room, each with whether somebody should look.
 #[must_use]
 pub fn describe_header_indicators(status: &Status) -> [(Message, bool); 3] {
-    let (count, size, room) =
-        (status.backlog_files, format_short_size(status.backlog_bytes), format_short_size(status.room_bytes));
+    let count = status.backlog_files;
+    let size = format_short_size(status.backlog_bytes);
+    let room = format_short_size(status.room_bytes);
     [
         match (status.connected, status.revoked) {
             (true, _) => (msg!("wall-connected"), false),

@@ -94,7 +94,8 @@ fn every_released_act_fact_and_reason_keeps_its_number_and_its_name() {
 
 #[test]
 fn the_changelog_names_each_number_at_which_the_verifiers_of_0_2_0_stop() {
-    let (released, changelog) = (read_release_list("6ccf61a", "records"), include_str!("../../../CHANGELOG.md"));
+    let released = read_release_list("6ccf61a", "records");
+    let changelog = include_str!("../../../CHANGELOG.md");
     let is_told =
         |line: &String| released.contains(line) || changelog.contains(&format!("`{}`", split_subject_and_fact(line).1));
     let untold: Vec<_> = current_record_number_lines().into_iter().filter(|line| !is_told(line)).collect();
@@ -111,7 +112,8 @@ fn new_acts_and_facts_are_numbered_above_the_released_ones_and_the_page_knows_th
         let numbers = |lines: &BTreeSet<String>| -> BTreeSet<u32> {
             lines.iter().filter_map(|line| split_subject_and_fact(line).0.strip_prefix(kind)?.parse().ok()).collect()
         };
-        let (old, own) = (numbers(&released), numbers(&current_record_number_lines()));
+        let old = numbers(&released);
+        let own = numbers(&current_record_number_lines());
         let highest = old.last().expect("a release lists its numbers");
         assert!(own.difference(&old).all(|new| new > highest), "give a new {kind}a number above {highest}");
         *own.last().expect("there are some")

@@ -36,7 +36,8 @@ pub fn replace_item_name_with_id(line: &[OsString], error: &Error) -> Result<Opt
         Some(ContextValue::String(text)) => text.clone(),
         _ => String::new(),
     };
-    let (argument, said) = (of(ContextKind::InvalidArg), of(ContextKind::InvalidValue));
+    let argument = of(ContextKind::InvalidArg);
+    let said = of(ContextKind::InvalidValue);
     // A basis or a place within it may follow.
     let (name, rest) = said.split_at(said.find(['=', '@']).unwrap_or(said.len()));
     // A file name is not a mistyped id, which the parser's own error explains.
@@ -57,7 +58,8 @@ pub fn replace_item_name_with_id(line: &[OsString], error: &Error) -> Result<Opt
         [item] => Ok(replace_argument_value(line, &argument, &said, &format!("{}{rest}", hex::encode(&item.item_id)))),
         several => {
             let told = |item: &Item| {
-                let (item_id, start) = (hex::encode(&item.item_id), UnixMillis(item.recorded_start_unix_ms));
+                let item_id = hex::encode(&item.item_id);
+                let start = UnixMillis(item.recorded_start_unix_ms);
                 msg!(
                     "with-remark",
                     subject = item_id,

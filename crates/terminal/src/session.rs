@@ -195,7 +195,8 @@ impl Globals {
             let _ = self.acted.set(name.to_owned());
         }
         let confirm = Some(self.signing_confirmation_callback(context.clone(), identity.map(str::to_owned)));
-        let (met_trial, changed) = (Arc::clone(&self.met_trial), Arc::clone(&self.changed));
+        let met_trial = Arc::clone(&self.met_trial);
+        let changed = Arc::clone(&self.changed);
         // A context that was named may stand for one node. A station goes on with any.
         let goes_on = self.has_own_context || usual == UsualRole::Station;
         let nodes = goes_on.then(|| Arc::clone(&self.nodes));
@@ -213,12 +214,14 @@ impl Globals {
             ..settings
         };
         let client = Client::connect_with(&context, identity, settings)?.with_incomplete_answer_log(self.gaps.clone());
-        let (end, now) = (client.certificate().certificate_facts().not_after, crate::clock::now());
+        let end = client.certificate().certificate_facts().not_after;
+        let now = crate::clock::now();
         if output.format == Format::Text && end > now && end.ms_since(now) < RENEW_BEFORE_MS {
             output.warn(msg!("certificate-renewal-due", time = end));
         }
         if output.lang == Lang::Zh && output.format != Format::Json {
-            let (context, identity) = (context.clone(), identity.map(str::to_owned));
+            let context = context.clone();
+            let identity = identity.map(str::to_owned);
             agency::set_word_source(move || fetch_agency_words(&context, identity.as_deref()).unwrap_or_default());
         }
         Ok(client)
@@ -226,7 +229,8 @@ impl Globals {
 
     /// Shows what is about to be signed. Somebody who sits at a terminal is asked; for a script it is told on stderr.
     fn signing_confirmation_callback(&self, context: Context, identity: Option<String>) -> ConfirmSigning {
-        let (output, yes) = (self.output(), self.yes);
+        let output = self.output();
+        let yes = self.yes;
         Arc::new(move |text| {
             output.warn(msg!("sign-heading"));
             let tell = |line: &str| output.warn(format!("  {}", strongroom_i18n::escape_to_one_line(line)));

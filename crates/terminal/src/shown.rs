@@ -23,7 +23,8 @@ pub fn print_change_and_record(
     name: impl ToString,
     record_seq: u64,
 ) -> Result<(), Failure> {
-    let (key, name) = (what.rsplit_once('.').map_or(what, |(_, key)| key), name.to_string());
+    let key = what.rsplit_once('.').map_or(what, |(_, key)| key);
+    let name = name.to_string();
     let fields = Fields(vec![(what, cell::text(&name)), ("record", Cell::Record(record_seq))]);
     globals.output().print_json_or_text(&json!({ key: name, "record": record_seq }), |page| page.write_fields(fields))
 }

@@ -371,7 +371,8 @@ impl Cluster {
     /// chunk may avoid a slow node and be re-encoded later, which changes the shards that a test counts or damages.
     #[must_use]
     pub fn ingest_onto_all_nodes(&self, name: &str, length: usize, seed: u64) -> (PathBuf, Value) {
-        let (mut attempt, mut last) = (0, None);
+        let mut attempt = 0;
+        let mut last = None;
         wait_for(&format!("an upload of {name} to all nodes"), || {
             let name = if attempt == 0 { name.to_owned() } else { format!("{name}-{attempt}") };
             let (_, item) = last.insert(self.ingest_bytes(&name, &seeded_random_bytes(length, seed + (attempt << 32))));

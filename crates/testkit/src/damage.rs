@@ -96,7 +96,8 @@ pub(crate) fn open_segment(path: &Path) -> Option<File> {
 
 fn shards_in_segment(node: &str, path: &Path, item: &str) -> Vec<StoredShard> {
     let Some(file) = open_segment(path) else { return Vec::new() };
-    let (mut at, mut found) = (BLOCK_BYTES as u64, Vec::new());
+    let mut at = BLOCK_BYTES as u64;
+    let mut found = Vec::new();
     let mut header = [0; HEADER_BYTES];
     while file.read_exact_at(&mut header, at).is_ok() {
         if !header.starts_with(b"SRrecord") || header[HEADER_CRC_AT..] != crc32c(&header[..HEADER_CRC_AT]).to_be_bytes()
@@ -109,7 +110,9 @@ fn shards_in_segment(node: &str, path: &Path, item: &str) -> Vec<StoredShard> {
         let record_bytes = (HEADER_BYTES + payload_bytes).next_multiple_of(BLOCK_BYTES);
         let of_item: String = header[16..32].iter().map(|byte| format!("{byte:02x}")).collect();
         if header[10] == 1 && of_item == item {
-            let (node, slot, path) = (node.to_owned(), header[11], path.to_owned());
+            let node = node.to_owned();
+            let slot = header[11];
+            let path = path.to_owned();
             let chunk = u64::from_be_bytes(header[32..40].try_into().expect("eight"));
             let volume = u64::from_be_bytes(header[40..48].try_into().expect("eight"));
             found.push(StoredShard { node, slot, chunk, volume, path, at, record_bytes, payload_bytes });
@@ -209,7 +212,8 @@ pub(crate) fn crc32c(bytes: &[u8]) -> u32 {
         let of = |byte: u32| (0..8).fold(byte, |crc, _| (crc >> 1) ^ (0x82f6_3b78 & 0_u32.wrapping_sub(crc & 1)));
         (0..256).map(of).collect()
     });
-    let (table, mut crc) = (OF_BYTES.as_slice(), u32::MAX);
+    let table = OF_BYTES.as_slice();
+    let mut crc = u32::MAX;
     for byte in bytes {
         crc = (crc >> 8) ^ table[(crc & 0xff) as usize ^ *byte as usize];
     }

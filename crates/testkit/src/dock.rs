@@ -138,7 +138,8 @@ impl<'a> Dock<'a> {
     /// Waits until a bay or folder is as [`bay_summary`] tells it.
     #[track_caller]
     pub fn wait_for_bay_summary(&self, bay: impl ToString, expected: &str) -> Value {
-        let (bay, mut tile) = (bay.to_string(), Value::Null);
+        let bay = bay.to_string();
+        let mut tile = Value::Null;
         let is_so = poll_until_true_or_timeout(|| {
             tile = find_bay_in_status(&self.status(), &bay);
             bay_summary(&tile) == expected

@@ -80,10 +80,13 @@ pub fn play_rounds(
     range: std::ops::RangeInclusive<u64>,
     mut tell: impl FnMut(u64, &Report),
 ) -> Result<Summary, Failed> {
-    let (mut summary, mut town, last) = (Summary::default(), None::<Town>, *range.end());
+    let mut summary = Summary::default();
+    let mut town = None::<Town>;
+    let last = *range.end();
     for round in range {
         let mut random = Random::new(Random::new(seed).next_u64() ^ round.wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        let (plan, mut founding) = (Plan::draw_at_random(round, &mut random), random.fork_generator());
+        let plan = Plan::draw_at_random(round, &mut random);
+        let mut founding = random.fork_generator();
         let played = catch_unwind(AssertUnwindSafe(|| {
             if town.is_none() {
                 town.insert(Town::new(binary, founding.choose::<&str>(&SCHEMES)))
@@ -151,7 +154,8 @@ struct Errand {
 impl Town {
     fn new(binary: &Path, scheme: &'static str) -> Self {
         let stage = Stage::with_shape(binary, Shape { scheme, storage_nodes: 1, ..Shape::default() });
-        let (members, disks) = (stage.cluster.node_names(), Disks::from_nodes_folder(stage.cluster.file_path("nodes")));
+        let members = stage.cluster.node_names();
+        let disks = Disks::from_nodes_folder(stage.cluster.file_path("nodes"));
         Self {
             running: BTreeMap::new(),
             members,
@@ -165,9 +169,11 @@ impl Town {
 
     /// Makes every catalogue node able to vote, and stores something in volumes that are closed: only those spread.
     fn prepare_voter_keys_and_data(&mut self, random: &mut Random) {
-        let (members, keys) = (self.members.clone(), self.cluster().scratch_path("keys").display().to_string());
+        let members = self.members.clone();
+        let keys = self.cluster().scratch_path("keys").display().to_string();
         for node in &members[3..5] {
-            let (voter, home) = (self.node_home_folder("n1"), self.node_home_folder(node));
+            let voter = self.node_home_folder("n1");
+            let home = self.node_home_folder(node);
             let request = format!("{home}/node.request");
             self.cluster().run_expecting_success(&[
                 "node",
@@ -193,7 +199,8 @@ impl Town {
     }
 
     fn play_round(&mut self, plan: Plan, random: &mut Random) -> Report {
-        let (start, erased) = (Instant::now(), self.disks.erased_shard_count());
+        let start = Instant::now();
+        let erased = self.disks.erased_shard_count();
         if plan.work == Work::Reencode {
             self.store_narrow_footage(&mut random.fork_generator());
         }
@@ -205,7 +212,8 @@ impl Town {
         let first_station = self.begin_ingest(1, random);
         self.start_healing_work(plan, &subject, &mut random.fork_generator());
         let target = self.wait_for_fault_moment(plan.moment).unwrap_or_else(|| subject.clone());
-        let (second_station, reader) = (self.begin_ingest(2, random), self.begin_copy_out(&grant));
+        let second_station = self.begin_ingest(2, random);
+        let reader = self.begin_copy_out(&grant);
         let joining = (plan.members == Members::NewNode).then(|| self.spawn_add_node(&subject));
         if let Some(proposal) = &proposal {
             self.retry_until_success(&["--as", "security", "cluster", "voter", "approve", proposal]);
@@ -300,7 +308,8 @@ impl Town {
     /// Answers the node that shards were seen to come to.
     fn wait_for_fault_moment(&mut self, moment: Moment) -> Option<String> {
         let (Moment::Asked(pause) | Moment::FirstShard(pause)) = moment;
-        let (start, mut target) = (Instant::now(), None);
+        let start = Instant::now();
+        let mut target = None;
         while matches!(moment, Moment::FirstShard(_)) && target.is_none() && start.elapsed() < WORK_TIMEOUT {
             thread::sleep(POLL_INTERVAL);
             target = self.check_nodes_and_find_healing_node();
@@ -429,7 +438,8 @@ impl Town {
     }
 
     fn spawn_add_node(&mut self, subject: &str) -> Errand {
-        let (district, dir) = (self.district_of_node(subject).to_owned(), self.cluster().dir());
+        let district = self.district_of_node(subject).to_owned();
+        let dir = self.cluster().dir();
         let is_storage = self.node_names_matching(|node| node["kind"] == "storage").iter().any(|node| node == subject);
         let kind = if is_storage { "--storage" } else { "--can-vote" };
         self.spawn_command(&["dev", "add-node", kind, "--district", &district, "--dir", &dir])
@@ -551,7 +561,8 @@ impl Town {
     }
 
     fn spawn_command(&mut self, words: &[&str]) -> Errand {
-        let (printed, said) = (self.next_scratch_path("printed"), self.next_scratch_path("said"));
+        let printed = self.next_scratch_path("printed");
+        let said = self.next_scratch_path("said");
         let file = |path| fs::File::create(path).expect("makes a file");
         let mut command = self.cluster().build_command(&[words, &["--output", "json"]].concat());
         command.stdin(Stdio::null()).stdout(file(&printed)).stderr(file(&said));
@@ -559,7 +570,8 @@ impl Town {
     }
 
     fn wait_for_command_json(&mut self, mut errand: Errand) -> Result<Value, String> {
-        let (start, read) = (Instant::now(), |path| fs::read_to_string(path).expect("reads"));
+        let start = Instant::now();
+        let read = |path| fs::read_to_string(path).expect("reads");
         loop {
             match errand.process.0.try_wait().expect("asks") {
                 Some(end) if end.success() => return Ok(serde_json::from_str(&read(&errand.printed)).expect("JSON")),

@@ -118,7 +118,8 @@ impl History {
         let checkpoint = cluster.run_for_json(&words.iter().map(String::as_str).collect::<Vec<_>>());
         self.checkpoints += 1;
         let size = checkpoint["size"].as_u64().expect("a size");
-        let (from, limit) = (self.records.to_string(), (size - self.records).max(1).to_string());
+        let from = self.records.to_string();
+        let limit = (size - self.records).max(1).to_string();
         let records = cluster.run_for_json(&["ledger", "records", "--from", &from, "--limit", &limit]);
         for record in
             records.as_array().expect("records").iter().take_while(|record| record["seq"].as_u64() < Some(size))

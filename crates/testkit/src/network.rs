@@ -149,8 +149,10 @@ impl Network {
             socket.listen(BACKLOG).expect("listens")
         });
         let at = listener.local_addr().expect("an address");
-        let (from, to) = (from.to_owned(), to.to_owned());
-        let (links, connections) = (self.links.clone(), Arc::clone(&self.connections));
+        let from = from.to_owned();
+        let to = to.to_owned();
+        let links = self.links.clone();
+        let connections = Arc::clone(&self.connections);
         self.runtime.spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 let number = connections.fetch_add(1, Ordering::Relaxed);
@@ -270,7 +272,8 @@ async fn relay_connection(mut client: TcpStream, behind: SocketAddr, (there, bac
     };
     let _ = (client.set_nodelay(true), server.set_nodelay(true));
     let is_broken = {
-        let ((from_client, to_client), (from_server, to_server)) = (client.split(), server.split());
+        let (from_client, to_client) = client.split();
+        let (from_server, to_server) = server.split();
         let both = async {
             tokio::join!(
                 relay_one_direction(from_client, to_server, there),
@@ -407,7 +410,8 @@ mod tests {
     #[test]
     fn a_delay_is_between_two_nodes_and_nobody_else() {
         let stage = Stage::new();
-        let (mut a, mut b) = (stage.connect("a"), stage.connect("b"));
+        let mut a = stage.connect("a");
+        let mut b = stage.connect("b");
         time_round_trip(&mut a);
         stage.network.set_links_one_way(&["a"], &["s"], Link::Delay(DELAY));
         assert!(time_round_trip(&mut a) >= DELAY);
@@ -436,7 +440,8 @@ mod tests {
     #[test]
     fn connections_share_a_slow_line_until_it_is_healed() {
         let stage = Stage::new();
-        let (mut a, mut b) = (stage.connect("a"), stage.connect("b"));
+        let mut a = stage.connect("a");
+        let mut b = stage.connect("b");
         let line = stage.network.limit_bandwidth(&["a", "b"], &["s"], 8);
         let start = std::time::Instant::now();
         a.write_all(b"word").expect("sends");
@@ -486,7 +491,8 @@ mod tests {
     #[test]
     fn a_reset_breaks_connections_and_refuses_new_ones() {
         let stage = Stage::new();
-        let (mut a, mut b) = (stage.connect("a"), stage.connect("b"));
+        let mut a = stage.connect("a");
+        let mut b = stage.connect("b");
         time_round_trip(&mut a);
         stage.network.set_links_one_way(&["a"], &["s"], Link::Reset);
         let broken = a.read(&mut [0; 4]).expect_err("a reset");

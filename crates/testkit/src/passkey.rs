@@ -12,7 +12,8 @@ pub use key::{Algorithm, Passkey, Touched};
 
 /// Gives `person` a new passkey: `security` invites and registers with a certificate, `console` passes on the offer, `second` confirms.
 pub async fn enrol_new_passkey([security, console, second]: &[Client; 3], origin: &str, person: &str) -> Passkey {
-    let (mut passkey, code) = (Passkey::new(Algorithm::Es256), generate_invitation_code());
+    let mut passkey = Passkey::new(Algorithm::Es256);
+    let code = generate_invitation_code();
     passkey.rp_id = console.ask(ShowConsolesRequest {}).await.expect("the consoles are told").rp_id;
     let invite = InvitePasskeyRequest { principal_id: person.to_owned(), code: code.clone(), ..Default::default() };
     security.sign_and_ask(invite).await.expect("the person is invited");
@@ -52,7 +53,8 @@ pub async fn sign_and_send_decision<Q: SignableCall>(
     passkey: &Passkey,
     request: Q,
 ) -> Result<Q::Answer, ClientError> {
-    let (key, now) = (generate_invitation_code().parse().expect("digits are a name"), client.now());
+    let key = generate_invitation_code().parse().expect("digits are a name");
+    let now = client.now();
     let touched =
         passkey.sign(origin, &request.assent_by(client).await?.render_for_signing(client.cluster(), &key, now));
     let assertion = Assertion {

@@ -235,7 +235,8 @@ impl Dock {
 
     /// The copies of small items share their syncs. Once the command has ended, they must outlive a power cut.
     fn assert_copies_survive_cut(&mut self) {
-        let (station, random) = (self.create_station_with_files(Travel::Batched), &mut Random::new(0));
+        let station = self.create_station_with_files(Travel::Batched);
+        let random = &mut Random::new(0);
         self.assert_receipts_survive_cut(&station, &self.ingest_expecting_success(&station));
         let items = self.history.sample_item_ids(&station.files, 0, random);
         let request = self.cluster.run_for_json(&copy_request_arguments(&items))["request"]

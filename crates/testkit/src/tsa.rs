@@ -59,7 +59,8 @@ impl Tsa {
             run_openssl(folder.path(), &format!("req -config tsa.cnf -x509 -noenc -newkey {key} {own} {issuer}"));
         }
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
-        let (address, alive) = (listener.local_addr().expect("an address"), Arc::downgrade(&folder));
+        let address = listener.local_addr().expect("an address");
+        let alive = Arc::downgrade(&folder);
         thread::spawn(move || {
             for stream in listener.incoming().flatten() {
                 let Some(folder) = alive.upgrade() else { return };

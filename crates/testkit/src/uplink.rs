@@ -44,8 +44,10 @@ impl Relay {
             .expect("a runtime for the relay");
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).expect("a port is free");
         let at = listener.local_addr().expect("an address");
-        let (carried, connections) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)));
-        let (count, number) = (Arc::clone(&carried), Arc::clone(&connections));
+        let carried = Arc::new(AtomicU64::new(0));
+        let connections = Arc::new(AtomicU64::new(0));
+        let count = Arc::clone(&carried);
+        let number = Arc::clone(&connections);
         runtime.spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
                 number.fetch_add(1, Ordering::Relaxed);
@@ -78,7 +80,8 @@ async fn relay_connection(mut client: TcpStream, node: SocketAddr, link: Uplink,
     let Ok(mut server) = TcpStream::connect(node).await else { return };
     let _ = (client.set_nodelay(true), server.set_nodelay(true));
     {
-        let ((from_client, to_client), (from_server, to_server)) = (client.split(), server.split());
+        let (from_client, to_client) = client.split();
+        let (from_server, to_server) = server.split();
         let there = relay_one_direction(from_client, to_server, link, link.breaks_after_bytes, &carried);
         let nobody_counts = AtomicU64::new(0);
         let back = relay_one_direction(from_server, to_client, link, u64::MAX, &nobody_counts);
@@ -96,7 +99,8 @@ async fn relay_one_direction(
     bytes_max: u64,
     carried: &AtomicU64,
 ) {
-    let (mut piece, mut done) = (vec![0; PIECE_BYTES], 0);
+    let mut piece = vec![0; PIECE_BYTES];
+    let mut done = 0;
     while done < bytes_max {
         let Ok(length @ 1..) = from.read(&mut piece).await else { return };
         tokio::time::sleep(Duration::from_micros(length as u64 * 1_000_000 / link.bytes_per_second)).await;

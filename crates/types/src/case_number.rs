@@ -16,7 +16,8 @@ const FOOTERS: &str = "合计|总计|小计|共计|总数|共|制表|制表人|�
 /// Why this is probably not the number of a case.
 #[must_use]
 pub fn why_doubtful(number: &str) -> Option<Message> {
-    let (plain, case) = (fold_lookalikes(number), Message::quoted(number));
+    let plain = fold_lookalikes(number);
+    let case = Message::quoted(number);
     let cause = if !has_nonzero_numeral(&plain) || is_totals_footer(number) || holds_several_numbers(number) {
         msg!("matter-case-no-number", case)
     } else if plain.contains(['?', '\u{fffd}']) || plain.contains("锟斤拷") {

@@ -90,7 +90,8 @@ impl EraseList {
     }
 
     fn check_size_and_order(targets: &[EraseTarget]) -> Result<(), EraseListError> {
-        let (found, max) = (targets.len(), limits::ERASE_TARGETS_MAX);
+        let found = targets.len();
+        let max = limits::ERASE_TARGETS_MAX;
         if found == 0 {
             return Err(EraseListError::Empty);
         }

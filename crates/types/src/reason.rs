@@ -227,7 +227,8 @@ impl<C> minicbor::Encode<C> for Refusal {
         let Self { reason, rule, message, remedy, article, record_seq } = self.clone();
         let is_sentence = |part: &Message| matches!(part, Message::Prose(_)) || part.is_empty();
         let typed = (!is_sentence(&message) || !is_sentence(&remedy)).then(|| (message.clone(), remedy.clone()));
-        let (message, remedy) = (version_1::render_message(&message), version_1::render_message(&remedy));
+        let message = version_1::render_message(&message);
+        let remedy = version_1::render_message(&remedy);
         StoredRefusal { reason, rule, message, remedy, article, record_seq, typed }.encode(to, context)
     }
 }

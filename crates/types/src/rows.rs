@@ -251,7 +251,8 @@ impl Rows for Overlay<'_> {
             Bound::Unbounded => true,
         };
         // Each removed row can cost the base one of its places, so as many more are asked for.
-        let (mut changed, mut removed) = (BTreeMap::new(), 0);
+        let mut changed = BTreeMap::new();
+        let mut removed = 0;
         for (key, value) in rows.range::<[u8], _>((Bound::Included(from), Bound::Unbounded)) {
             // Behind `limit` written rows, nothing can be in the answer.
             if !inside(key) || changed.len() - removed == limit {

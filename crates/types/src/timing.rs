@@ -24,7 +24,8 @@ impl Timing {
     /// The timers of a trial, by the value of [`Self::VARIABLE`]. Without a value they are those of production.
     pub fn for_trial(value: Option<std::ffi::OsString>) -> Result<Self, Refusal> {
         let Some(value) = value.filter(|value| !value.is_empty()) else { return Ok(Self::PRODUCTION) };
-        let (name, most) = (Self::VARIABLE, Self::SPEED_MAX);
+        let name = Self::VARIABLE;
+        let most = Self::SPEED_MAX;
         match value.to_str().and_then(|text| text.parse().ok()) {
             Some(speed @ 1..=Self::SPEED_MAX) => Ok(Self { speed }),
             _ => Err(Refusal::invalid(msg!("timing-setting-out-of-range", setting = name, max = most))),

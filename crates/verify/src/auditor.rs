@@ -51,7 +51,8 @@ impl Auditor {
 
     /// Proves that the tree of `new` begins with that of `old`.
     pub async fn fetch_and_verify_consistency(&self, old: TreeHead, new: TreeHead) -> Result<(), Failure> {
-        let (old_size, new_size) = (old.size, new.size);
+        let old_size = old.size;
+        let new_size = new.size;
         if new_size < old_size {
             return Err(Failure::failed(msg!("checkpoint-smaller-than-earlier", new_size, old_size)));
         }

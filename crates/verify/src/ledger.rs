@@ -32,7 +32,8 @@ impl Elsewhere {
 
     /// Whether the checkpoints of what lies at `path` are of the same ledger.
     pub(crate) fn check_same_ledger(&self, path: &Path, own: &[&VerifiedCheckpoint]) -> Result<(), Failure> {
-        let (mut lacking, mut commands) = (None, Vec::new());
+        let mut lacking = None;
+        let mut commands = Vec::new();
         for error in own.iter().filter_map(|own| fork::check_same_ledger([own, &self.checkpoint], &self.proofs).err()) {
             let failure = verification_failure(path, &error);
             let ForkError::NoProof { small, large } = error else {

@@ -140,7 +140,8 @@ impl VerifyRequest {
         reporter: &dyn Reporter,
         records: &impl AnyRecordParser,
     ) -> Result<Vec<CheckedPath>, Failure> {
-        let (policy, kept) = (self.policy.as_deref(), self.receipts.as_deref());
+        let policy = self.policy.as_deref();
+        let kept = self.receipts.as_deref();
         let elsewhere = self
             .checkpoint
             .as_deref()
@@ -271,7 +272,8 @@ fn find_packages_at_top_level(path: &Path) -> Vec<PathBuf> {
 
 /// The packages at any depth of a folder. Links are not followed, so the walk ends.
 fn find_packages_recursively(top: &Path) -> Vec<PathBuf> {
-    let (mut packages, mut folders) = (Vec::new(), vec![top.to_owned()]);
+    let mut packages = Vec::new();
+    let mut folders = vec![top.to_owned()];
     while let Some(folder) = folders.pop() {
         let entries = fs::read_dir(folder).into_iter().flatten().flatten();
         for inner in entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir())).map(|entry| entry.path())
@@ -454,7 +456,8 @@ fn verify_folder_contents(
             all.push(CheckedPath { outcome: verify_checksum_list(&path, &with_receipts, digest), path });
         }
     }
-    let (mut others, has_packages) = (Vec::new(), !find_packages_recursively(folder).is_empty());
+    let mut others = Vec::new();
+    let has_packages = !find_packages_recursively(folder).is_empty();
     for footage in find_unchecked_footage(folder, &all[before..], has_packages)? {
         if let Err(failure) = verify_path_by_kind(records, &footage, policy, kept, &mut others) {
             others.push(CheckedPath { path: footage, outcome: Err(failure) });

@@ -95,7 +95,8 @@ mod tests {
 
     #[test]
     fn only_times_that_cannot_all_be_true_are_remarked_on() {
-        let (apart, before) = ("verify-cosigners-apart", "verify-cosigned-before-seal");
+        let apart = "verify-cosigners-apart";
+        let before = "verify-cosigned-before-seal";
         for (sealed, [one, other, witness], expected) in [
             (1000, [999, 1003, 90_000], &[][..]),
             (1000, [50_000, 50_001, 90_000], &[]),

@@ -96,7 +96,9 @@ fn find_stale_entries(files: &[SourceFile], list: &str) -> Vec<Finding> {
 
 fn parse_list_line(line: &str) -> Option<(&str, &str, usize)> {
     let mut parts = line.splitn(4, " | ");
-    let (path, call, count) = (parts.next()?, parts.next()?, parts.next()?.parse().ok()?);
+    let path = parts.next()?;
+    let call = parts.next()?;
+    let count = parts.next()?.parse().ok()?;
     parts.next().filter(|reason| reason.len() > 10)?;
     Some((path, call, count))
 }

@@ -42,7 +42,8 @@ fn find_order_violations(files: &[SourceFile], parent: &SourceFile) -> Vec<Findi
 
 /// Tables are known by their numbers in what is stored; each stands beside its rows.
 fn find_duplicate_table_numbers(files: &[SourceFile]) -> Vec<Finding> {
-    let (mut seen, mut findings) = (BTreeMap::new(), Vec::new());
+    let mut seen = BTreeMap::new();
+    let mut findings = Vec::new();
     // The console stores nothing: its tables are those of pages.
     let storing = files.iter().filter(|file| !file.path.starts_with("crates/console/"));
     for file in storing.filter(|file| file.path.starts_with("crates/") && file.path.contains("/src/")) {
@@ -74,7 +75,9 @@ fn declared_module_name(line: &str) -> Option<&str> {
 fn used_crate_paths<'a>(text: &'a str, module: &[&'a str]) -> Vec<Vec<&'a str>> {
     let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or(text);
     let is_in_word = |letter: char| letter.is_alphanumeric() || letter == '_';
-    let (mut found, mut path, mut braces) = (Vec::new(), None::<Vec<&str>>, Vec::new());
+    let mut found = Vec::new();
+    let mut path = None::<Vec<&str>>;
+    let mut braces = Vec::new();
     for line in code.lines().map(|line| line.split("//").next().unwrap_or(line)) {
         for piece in line.split_inclusive(|letter| !is_in_word(letter)) {
             let word = piece.trim_end_matches(|letter| !is_in_word(letter));

@@ -57,7 +57,8 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
     };
     let unread = values.iter().filter(|value| !is_cited(value) && !is_read(value));
     let finding = |value: &Value<'_>| {
-        let (of, name) = (value.of, value.name);
+        let of = value.of;
+        let name = value.name;
         let what = format!(
             "no rule, register or answer reads {of}::{name}: let it take effect, or take its key out of the profiles and of \
              docs/use/profiles.md (whoever reads it also names {of}, what holds it or what gives it)"
@@ -69,7 +70,8 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
 
 /// The structs that a profile is made of.
 fn profile_struct_names<'a>(values: &[Value<'a>]) -> BTreeSet<&'a str> {
-    let (mut found, mut waiting) = (BTreeSet::new(), vec![ROOT]);
+    let mut found = BTreeSet::new();
+    let mut waiting = vec![ROOT];
     while let Some(of) = waiting.pop() {
         let fields = values.iter().filter(|value| value.of == of);
         if found.insert(of) {
@@ -107,7 +109,8 @@ fn function_return_types<'a>(code: &[&'a str]) -> Vec<(&'a str, &'a str)> {
 
 /// The public fields of a file's public structs that are stored.
 fn stored_public_fields(file: &SourceFile) -> Vec<Value<'_>> {
-    let (mut found, mut of) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut of = None;
     for (line, text) in file.text.lines().enumerate() {
         if let Some(name) = text.strip_prefix("pub struct ").and_then(|rest| rest.strip_suffix(" {")) {
             of = Some(name);

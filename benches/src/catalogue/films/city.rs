@@ -62,7 +62,8 @@ impl City {
     }
 
     pub(super) fn tick(&self, maker: &mut Maker) -> Result<()> {
-        let (tick, wall) = (clock::read(&maker.rows)?.ticks, now()?);
+        let tick = clock::read(&maker.rows)?.ticks;
+        let wall = now()?;
         let reading = |node| ClockReading { node, boot_id: [1; 16], boottime_ms: wall.0, wall, tick };
         let signed = self.0[..VOTERS].iter().map(|(node, key)| readings::sign(key, &reading(node.id)).into());
         submit_as_node(maker, LEADER, strongroom_machine::Command::Tick(signed.collect())).map(drop)
@@ -83,8 +84,9 @@ impl City {
         for (node, key) in &self.0 {
             for &disk in &node.disks {
                 if !erasure::pending_orders_of_site(&maker.rows, ErasureSite::Disk(disk), 1)?.is_empty() {
-                    let (shards, signature, vkey) =
-                        (maker.random.next_below(100_000), Vec::new().into(), String::new());
+                    let shards = maker.random.next_below(100_000);
+                    let signature = Vec::new().into();
+                    let vkey = String::new();
                     let mut note = NoteErasure { disk, order, shards, payload_bytes: shards << 20, signature, vkey };
                     note.signature = key
                         .sign(&erasure::disk_receipt_bytes_to_sign(cluster, node.id, &note))

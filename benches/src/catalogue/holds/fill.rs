@@ -46,7 +46,9 @@ const FIRST_TICKS: usize = 10;
 
 /// Makes `count` items, and lets the minimum of the old ones pass.
 pub(super) fn populate_catalogue(mut load: BulkLoad, count: u64) -> Result<()> {
-    let (start, mut rows, mut random) = (Instant::now(), Making::default(), Random::new(1));
+    let start = Instant::now();
+    let mut rows = Making::default();
+    let mut random = Random::new(1);
     VERSION.write(&mut rows, &(), &FIRST.0);
     office::create_trial_cluster(&mut rows)?;
     (0..FIRST_TICKS).try_for_each(|_| office::tick(&mut rows))?;
@@ -83,7 +85,8 @@ pub(super) fn populate_catalogue(mut load: BulkLoad, count: u64) -> Result<()> {
 /// A hold as after a complaint about one of `count` items: on its officer, its party, or some days of its camera or unit.
 pub(super) fn query_hold_command(number: u64, count: u64) -> Result<Command> {
     let item = Random::new(number).next_below(count);
-    let (camera, start) = (agency::device_number_of_item(item), agency::item_start_time(item));
+    let camera = agency::device_number_of_item(item);
+    let start = agency::item_start_time(item);
     let labelled =
         |name: &str, value: String| HoldQuery { labels: [(name.to_owned(), value)].into(), ..HoldQuery::default() };
     let days =
@@ -108,7 +111,8 @@ fn seal_case_items_returning_films(rows: &mut dyn Rows, first: u64, random: &mut
         let is_companion = (number + 1).is_multiple_of(ITEMS_PER_COMPANION);
         let mut seal = nonempty_seal_command(number - u64::from(is_companion), random)?;
         if is_companion {
-            let (about, companion_of) = (&mut seal.open.description, films.last().copied());
+            let about = &mut seal.open.description;
+            let companion_of = films.last().copied();
             about.facts = Some(Box::new(MediaFacts { is_companion, companion_of, ..MediaFacts::UNKNOWN }));
             about.file_name = about.file_name.replace(".mp4", ".gps");
             about.labels.clear();
@@ -123,8 +127,8 @@ fn seal_case_items_returning_films(rows: &mut dyn Rows, first: u64, random: &mut
 /// An empty original would be in no index of bytes.
 fn nonempty_seal_command(number: u64, random: &mut Random) -> Result<SealOriginal> {
     let mut seal = agency::seal_empty_original_command(number, random)?;
-    let (name, value) =
-        (ChunkDigest::new(agency::random_bytes(random)), SubtreeValue::new(agency::random_bytes(random)));
+    let name = ChunkDigest::new(agency::random_bytes(random));
+    let value = SubtreeValue::new(agency::random_bytes(random));
     seal.end.size_bytes = ITEM_BYTES;
     seal.step.runs.push(ManifestRun {
         first: ChunkIndex(0),
@@ -140,8 +144,8 @@ fn nonempty_seal_command(number: u64, random: &mut Random) -> Result<SealOrigina
 /// Binds a tenth of the films to a case, and holds and restricts some. The upgrade reads these decisions.
 fn bind_hold_and_restrict(rows: &mut dyn Rows, first: u64, films: &[ItemId]) -> Result<()> {
     let items: Vec<_> = films.iter().copied().step_by(10).collect();
-    let (name, unit) =
-        (agency::case_id_of_item(first), agency::unit_id_of_device(agency::device_number_of_item(first)).parse()?);
+    let name = agency::case_id_of_item(first);
+    let unit = agency::unit_id_of_device(agency::device_number_of_item(first)).parse()?;
     office::apply_as_role(rows, Role::Legal, OpenCase { case: name.parse()?, unit, title: name.clone() }.into())?;
     for (number, item) in items.iter().take(agency::HOLDS_PER_CASE).enumerate() {
         let scope = HoldScope { items: vec![*item], ..HoldScope::default() };
@@ -153,7 +157,8 @@ fn bind_hold_and_restrict(rows: &mut dyn Rows, first: u64, films: &[ItemId]) -> 
     }
     office::apply_as_role(rows, Role::Legal, BindCase { case: name.parse()?, items }.into())?;
     for item in films.iter().rev().take(RESTRICTIONS_PER_CASE) {
-        let (kind, reason) = (Some(RestrictionKind::PersonalInformation), "当事人申请".to_owned());
+        let kind = Some(RestrictionKind::PersonalInformation);
+        let reason = "当事人申请".to_owned();
         office::apply_as_role(rows, Role::Legal, RestrictItem { item: *item, kind, reason }.into())?;
     }
     Ok(())

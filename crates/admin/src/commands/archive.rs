@@ -250,7 +250,8 @@ async fn show_status(globals: &Globals, queue_of: String) -> Result<(), Failure>
 
 /// Waits for the end of a read-back.
 async fn await_read_back(globals: &Globals, client: &Client, name: &str) -> Result<(), Failure> {
-    let (output, mut told) = (globals.output(), Vec::new());
+    let output = globals.output();
+    let mut told = Vec::new();
     let bar = output.new_bytes_progress_bar("", 0);
     let found = loop {
         let archives = client.ask(ListArchivesRequest::default()).await?.archives;

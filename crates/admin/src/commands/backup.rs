@@ -73,7 +73,8 @@ impl Backup {
 }
 
 async fn write_backup(globals: &Globals, folder: &Path, keep_ms: i64) -> Result<(), Failure> {
-    let (client, output) = (globals.connect_client(UsualRole::Ops)?, globals.output());
+    let client = globals.connect_client(UsualRole::Ops)?;
+    let output = globals.output();
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let place = format!(
         "{}:{}",
@@ -88,7 +89,8 @@ async fn write_backup(globals: &Globals, folder: &Path, keep_ms: i64) -> Result<
     let written = client.write_backup_and_prune_old(folder, place, keep_ms, &progress).await;
     bar.finish_and_clear();
     let written = written?;
-    let (head, backups_deleted) = (&written.head, written.deleted);
+    let head = &written.head;
+    let backups_deleted = written.deleted;
     let json =
         head_json_fields(head).followed_by(keys![fetched_bytes: written.fetched_bytes, backups_deleted]).to_json();
     let fields = fields![
@@ -99,13 +101,14 @@ async fn write_backup(globals: &Globals, folder: &Path, keep_ms: i64) -> Result<
 }
 
 async fn verify_backups(globals: &Globals, path: &Path, files: Option<(PathBuf, PathBuf)>) -> Result<(), Failure> {
-    let (output, backups) = (globals.output(), read_backups_in_or_beside(path)?);
+    let output = globals.output();
+    let backups = read_backups_in_or_beside(path)?;
     let is_meant = |file: &Path| path.is_dir() || file.file_name() == path.file_name();
     let meant: Vec<_> = backups.backups().iter().filter(|stored| is_meant(&stored.path)).collect();
     let parts: BTreeMap<_, _> =
         meant.iter().flat_map(|stored| &stored.head.parts).map(|part| (&part.name, part.size_bytes)).collect();
-    let (bar, mut bad) =
-        (output.new_bytes_progress_bar("", parts.values().copied().fold(0, u64::saturating_add)), BTreeMap::new());
+    let bar = output.new_bytes_progress_bar("", parts.values().copied().fold(0, u64::saturating_add));
+    let mut bad = BTreeMap::new();
     for (name, size_bytes) in parts {
         bad.extend(backups.verify_part(name).err().map(|error| (name, with_causes!(error))));
         bar.inc(size_bytes);
@@ -138,7 +141,8 @@ async fn verify_backups(globals: &Globals, path: &Path, files: Option<(PathBuf, 
         output.print_page_to_stderr(|page| page.write_message(msg!("backups-all-complete")));
         return Ok(());
     };
-    let (bar, path) = (output.new_bytes_progress_bar("", total), path.to_owned());
+    let bar = output.new_bytes_progress_bar("", total);
+    let path = path.to_owned();
     let unpack = move |folder: &Path| {
         open_with_key(&backups, choose_backup(&backups, &path)?, &key, &bar)?
             .unpack(&genesis, NodeId(1), folder)

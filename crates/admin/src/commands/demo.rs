@@ -55,7 +55,8 @@ impl Demo {
 }
 
 async fn perform_demo(stage: &Stage, output: Output) -> Result<(), Failure> {
-    let (narrator, started) = (Narrator::new(output), Instant::now());
+    let narrator = Narrator::new(output);
+    let started = Instant::now();
     Box::pin(story::run_all_chapters(stage, &narrator)).await?;
     let took = Duration::from_secs(started.elapsed().as_secs());
     if is_interactive() {

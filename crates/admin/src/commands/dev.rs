@@ -315,7 +315,8 @@ impl<'a> Seen<'a> {
     }
 
     fn json_fields(&self) -> Fields {
-        let (Self { folder, pid, state, raft_role }, node) = (self, self.folder.node);
+        let Self { folder, pid, state, raft_role } = self;
+        let node = self.folder.node;
         keys![node; name, district, voter, client, peer, metrics]
             .followed_by(keys![running: pid.is_some(), pid, state, raft_role, log: folder.log_file()])
     }

@@ -23,7 +23,9 @@ pub(crate) struct Fsck {
 
 impl Fsck {
     pub(crate) fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (output, mut nodes, mut disks) = (globals.output(), Vec::new(), Vec::new());
+        let output = globals.output();
+        let mut nodes = Vec::new();
+        let mut disks = Vec::new();
         let whole = |path: &PathBuf| path.canonicalize().map_err(Failure::file_error_mapper("read", path));
         for folder in self.folders.iter().map(whole).collect::<Result<BTreeSet<_>, _>>()? {
             let home = NodeHome::at(&folder);
@@ -83,7 +85,9 @@ impl Fsck {
         if is_good {
             return Ok(());
         }
-        let (troubles, damaged, lost) = (report.troubles.len(), report.damaged.len(), report.lost.len());
+        let troubles = report.troubles.len();
+        let damaged = report.damaged.len();
+        let lost = report.lost.len();
         Err(Failure::failed(msg!("fsck-faults-found", faults = troubles, damaged, lost))
             .or_hint(msg!("hint-scrub-to-repair")))
     }

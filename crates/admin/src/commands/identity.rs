@@ -77,7 +77,8 @@ impl Identity {
                 )
             }
             Self::Lock => {
-                let (context, mut count) = (globals.load_context()?, 0_u32);
+                let context = globals.load_context()?;
+                let mut count = 0_u32;
                 for name in context.identity_names() {
                     let text = read_text(&context.identity(Some(name))?.1.key).map(Zeroizing::new);
                     count += u32::from(text.is_ok_and(|text| personal::forget_unlocked_key(&text)));
@@ -91,11 +92,10 @@ impl Identity {
                 let uri = token.map(|text| text.parse::<Uri>()).transpose().map_err(PkiError::from)?;
                 let keeping = uri.as_ref().map_or(KeyStorage::File(&passphrase), KeyStorage::Token);
                 let drawn = welcome::create_key_and_request(&at.folder_or_default()?, name.as_str(), &keeping)?;
-                let (request, fingerprint) = (drawn.request, drawn.fingerprint);
-                let (json, fields) = (
-                    keys![name, request, fingerprint].to_json(),
-                    fields![person: name, key_request: request, fingerprint],
-                );
+                let request = drawn.request;
+                let fingerprint = drawn.fingerprint;
+                let json = keys![name, request, fingerprint].to_json();
+                let fields = fields![person: name, key_request: request, fingerprint];
                 show::print_with_steps(output, &json, fields, [msg!("hint-send-identity-request")])
             }
             Self::Accept { file, at, compared } => {
@@ -111,7 +111,8 @@ impl Identity {
                     )
                 };
                 let context = welcome.install_identity(&folder, compare)?.display().to_string();
-                let (name, fingerprint) = (&welcome.name, welcome.place.fingerprint()?);
+                let name = &welcome.name;
+                let fingerprint = welcome.place.fingerprint()?;
                 let next = if is_own {
                     msg!("hint-try-cluster-status")
                 } else {

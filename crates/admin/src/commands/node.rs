@@ -203,12 +203,14 @@ impl Init {
         for (first, second) in disks_on_one_device(&place.disks) {
             output.warn(msg!("disks-share-file-system", first, second));
         }
-        let (home, system) = (NodeHome::at(&self.to), clock::clock_and_random()?);
+        let home = NodeHome::at(&self.to);
+        let system = clock::clock_and_random()?;
         let told = format!("{}, {}: {} disks", place.client_address, place.district, place.disks.len());
         let request = home
             .init_keys_and_request(&place, &[told], &system)
             .map_err(|failure| failure.or_hint(msg!("hint-init-as-service-user")))?;
-        let (file, fingerprint) = (home.request_path(), request.fingerprint());
+        let file = home.request_path();
+        let fingerprint = request.fingerprint();
         let place = fields![request; address: request.client_address, district, disks: request.disks.len()];
         let place = place.followed_by(show::kind_field_if_storage_node(&request));
         let json = fields![request: file, fingerprint].followed_by(place.clone()).to_json();
@@ -276,7 +278,8 @@ pub(super) fn disks_on_one_device(disks: &[PathBuf]) -> Vec<(&Path, &Path)> {
 fn generate_new_keys(globals: &Globals, home: &NodeHome) -> Result<(), Failure> {
     let (file, request) = home.generate_new_keys(&clock::clock_and_random()?)?;
     let fingerprint = request.fingerprint();
-    let (json, fields) = (keys![request: file, fingerprint].to_json(), fields![node_request: file, fingerprint]);
+    let json = keys![request: file, fingerprint].to_json();
+    let fields = fields![node_request: file, fingerprint];
     show::print_with_steps(globals.output(), &json, fields, [msg!("hint-readmit-with-new-keys")])
 }
 
@@ -292,7 +295,9 @@ fn set_key_device(globals: &Globals, device: Option<&str>, home: &NodeHome) -> R
 }
 
 fn export_voter_keys(globals: &Globals, request: &Path, to: &Path, home: &NodeHome) -> Result<(), Failure> {
-    let (request, keys, output) = (read_node_request(request)?, home.read_voter_keys()?, globals.output());
+    let request = read_node_request(request)?;
+    let keys = home.read_voter_keys()?;
+    let output = globals.output();
     output.warn(output.lang.join_with_colon(&request.client_address, request.fingerprint()));
     globals.ask_to_confirm(&output.lang.render(&msg!("confirm-sharing-voter-keys")))?;
     keys.write(to, &request, std::slice::from_ref(&request.client_address))?;
@@ -350,7 +355,8 @@ fn apply_restore_order(
     let config = home.load_config()?;
     let genesis = read_own_genesis(&config.genesis)?;
     let file = RestoreFile::read(path)?;
-    let (plan, node) = (&file.order.plan, config.node);
+    let plan = &file.order.plan;
+    let node = config.node;
     if file.cluster != genesis.create.cluster.cluster {
         return Err(Failure::usage(msg!("cluster-differs-from-node", subject = path.display(), node)));
     }

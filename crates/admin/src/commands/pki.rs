@@ -159,7 +159,8 @@ impl Pki {
                 })
             }
             Self::IssueRenewal { request, authorities, to, compared, passphrase } => {
-                let (request, output) = (read_node_request(&request)?, globals.output());
+                let request = read_node_request(&request)?;
+                let output = globals.output();
                 compared.confirm_fingerprint(
                     globals,
                     "fingerprint",
@@ -177,7 +178,8 @@ impl Pki {
                 print_certificate(globals, &file, &pki::parse_facts(&bytes)?)
             }
             Self::Sign { request, authorities, to, life, compared, passphrase } => {
-                let ((name, key), output) = (read_and_confirm_request(globals, &request, &compared)?, globals.output());
+                let (name, key) = read_and_confirm_request(globals, &request, &compared)?;
+                let output = globals.output();
                 let authority = load_authority(&authorities, AuthorityKind::Client, &passphrase.lazy_provider(output))?;
                 let validity = life.validity_for(CertificateUse::Client, &authority)?;
                 let certificate = authority.certify_key(&key, CertificateUse::Client, &name, &[], validity)?;
@@ -245,7 +247,8 @@ fn write_welcome(
     certificate: &str,
 ) -> Result<(), Failure> {
     let Some(context) = &globals.context else { return Ok(()) };
-    let (output, path) = (globals.output(), context.with_file_name("genesis.cbor"));
+    let output = globals.output();
+    let path = context.with_file_name("genesis.cbor");
     if !path.exists() {
         output.warn(msg!("welcome-needs-bootstrap-context"));
         return Ok(());

@@ -68,8 +68,9 @@ impl Witness {
 }
 
 fn show(output: Output, folder: &WitnessFolder) -> Result<(), Failure> {
-    let (policy, last, refused) =
-        (folder.read_trusted_policy()?, folder.read_last_cosigned()?, folder.list_refusal_files()?);
+    let policy = folder.read_trusted_policy()?;
+    let last = folder.read_last_cosigned()?;
+    let refused = folder.list_refusal_files()?;
     let fields = fields![
         key: cell::text(folder.verifier_key()), ledger: policy.origin().as_str(), policy: cell::text(policy.fingerprint()),
         cosigned_size: last.head.size, cosigned_at: last.at,
@@ -86,8 +87,9 @@ fn show(output: Output, folder: &WitnessFolder) -> Result<(), Failure> {
 
 async fn serve(output: Output, folder: WitnessFolder, listen: SocketAddr) -> Result<(), Failure> {
     let _only_one = folder.lock()?;
-    let (system, policy, last) =
-        (clock::clock_and_random()?, folder.read_trusted_policy()?, folder.read_last_cosigned()?);
+    let system = clock::clock_and_random()?;
+    let policy = folder.read_trusted_policy()?;
+    let last = folder.read_last_cosigned()?;
     let not_listening = |error| Failure::failed(msg!("address-listen-failed", address = listen, error));
     let listener = TcpListener::bind(listen).await.map_err(not_listening)?;
     let address = format!("http://{}", listener.local_addr().map_err(not_listening)?);

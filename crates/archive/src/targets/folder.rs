@@ -422,7 +422,8 @@ mod tests {
             let writing = async {
                 let progress = Progress::current();
                 let write = move || {
-                    let (cached, count) = (Cell::new(0), Cell::new(0));
+                    let cached = Cell::new(0);
+                    let count = Cell::new(0);
                     let write = |piece: &[u8]| {
                         cached.set(cached.get() + piece.len());
                         Ok(())

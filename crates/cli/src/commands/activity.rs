@@ -275,7 +275,8 @@ impl Activity {
                 (activity, client.ask(request).await?.record_seq)
             }
             Self::Return { activity, at: when, delay, reason } => {
-                let (moment, at_unix_ms) = (Moment::ReturnedToUnit.name(), unix_ms_or_now(when));
+                let moment = Moment::ReturnedToUnit.name();
+                let at_unix_ms = unix_ms_or_now(when);
                 let request = request!(SetMomentRequest { activity_id: &activity, moment, at_unix_ms, delay, reason });
                 (activity, client.ask(request).await?.record_seq)
             }
@@ -309,7 +310,8 @@ impl Activity {
 
 impl Open {
     fn into_request(self) -> OpenActivityRequest {
-        let (start, end) = (self.document_start, self.document_end);
+        let start = self.document_start;
+        let end = self.document_end;
         let told = request!(activity::Activity {
             activity_id: &self.activity,
             unit_id: &self.unit,

@@ -271,7 +271,9 @@ fn transfer_columns() -> Columns<'static, Transfer> {
 
 async fn bind_items(globals: &Globals, client: &Client, case: &CaseId, items: Vec<ItemId>) -> Result<(), Failure> {
     let bar = globals.output().new_count_progress_bar("case", items.len() as u64);
-    let (mut records, mut gone, mut refused) = (Vec::new(), Vec::new(), None);
+    let mut records = Vec::new();
+    let mut gone = Vec::new();
+    let mut refused = None;
     for (index, part) in items.chunks(limits::BATCH_ITEMS_MAX).enumerate() {
         match client.ask(request!(BindCaseRequest { case_id: case, item_ids: part })).await {
             Ok(answer) => {
@@ -296,7 +298,8 @@ async fn bind_items(globals: &Globals, client: &Client, case: &CaseId, items: Ve
         return Err(error.into());
     }
     crate::items::warn_of_gone_items(globals, &gone);
-    let (count, gone) = (items.len() - gone.len(), gone.iter().map(hex::encode).collect::<Vec<_>>());
+    let count = items.len() - gone.len();
+    let gone = gone.iter().map(hex::encode).collect::<Vec<_>>();
     let json = json!({ "case": case.to_string(), "items": count, "gone_items": gone, "records": records });
     globals.output().print_json_or_text(&json, |page| {
         page.write_fields(fields![case, items: count, record: cell::list(records, Cell::Record)])

@@ -118,7 +118,8 @@ impl Propose {
 
 impl Correction {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (client, lang) = (globals.connect_client(UsualRole::Legal)?, globals.output().lang);
+        let client = globals.connect_client(UsualRole::Legal)?;
+        let lang = globals.output().lang;
         let correction = match self {
             Self::Propose(Propose::Outages { outages, unrecorded, dry_run: true, .. }) => {
                 let request = PlanOutagesRequest { outages: Some(outages_to_wire(&outages, unrecorded)) };
@@ -205,7 +206,8 @@ fn mistake_message(lang: Lang, mistake: &Kind) -> Message {
         Kind::Trigger(mark) => msg!("mistaken-trigger", record = mark.record_seq, item = item(&mark.item_id)),
         Kind::Binding(binding) => msg!("mistaken-binding", case = binding.case_id, item = item(&binding.item_id)),
         Kind::Archive(archive) => {
-            let (record, case) = (archive.record_seq, &archive.case_id);
+            let record = archive.record_seq;
+            let case = &archive.case_id;
             let date = Cell::Time(UnixMillis(archive.date_unix_ms)).render(lang);
             if archive.permanent {
                 msg!("mistaken-archive-permanent", record, case, date)
@@ -232,7 +234,8 @@ fn outages_to_wire(outages: &[(u64, i64)], unrecorded: Option<i64>) -> Outages {
 
 fn show_outage_plan(globals: &Globals, planned: &PlanOutagesResponse) -> Result<(), Failure> {
     let left_ms = |explained_ms: i64| planned.apart_ms.saturating_sub(explained_ms);
-    let (before_ms, after_ms) = (planned.explained_before_ms, planned.explained_after_ms);
+    let before_ms = planned.explained_before_ms;
+    let after_ms = planned.explained_after_ms;
     let state = |explained_ms: i64| keys![explained_ms, unexplained_ms: left_ms(explained_ms)];
     let json = keys![
         behind_ms: planned.apart_ms, before: state(before_ms), after: state(after_ms), fits: planned.reason.is_empty(),

@@ -151,10 +151,8 @@ impl Derive {
                 );
             }
             Self::Import { file, from, method, tool, grant } => {
-                let (original, made) = (
-                    fetch_item(&client, from.into()).await?,
-                    DerivedFile { file, method, tool, part: None, notes: Vec::new() },
-                );
+                let original = fetch_item(&client, from.into()).await?;
+                let made = DerivedFile { file, method, tool, part: None, notes: Vec::new() };
                 let sealed = grant.ingest_derived_file(globals, &client, &original, made).await?;
                 warn_of_transcript_overrun(globals.output(), &sealed, &original);
                 return print_derived_items(globals, &[sealed]);
@@ -162,7 +160,8 @@ impl Derive {
         };
         let original = source.find_item_by_digest(globals.output(), &client).await?;
         let all = Box::pin(async {
-            let (film, mut items) = (Film::open(&source.file, &original, choice).await?, Vec::new());
+            let film = Film::open(&source.file, &original, choice).await?;
+            let mut items = Vec::new();
             works.iter().try_for_each(|work| film.check_requested_positions(*work))?;
             fs::create_dir_all(&source.to).map_err(Failure::file_error_mapper("create", &source.to))?;
             for work in works {
@@ -208,7 +207,8 @@ impl Grant {
         original: &Item,
         made: DerivedFile,
     ) -> Result<Derived, Failure> {
-        let (about, DerivedFile { file, method, part, .. }) = (made.description_to_seal(original, self.request)?, made);
+        let about = made.description_to_seal(original, self.request)?;
+        let DerivedFile { file, method, part, .. } = made;
 
         let verify = receipts::build_receipt_verifier(
             CustodyRecordParser,

@@ -185,7 +185,8 @@ impl Propose {
                     .await?;
             items = due.into_iter().map(|item| item.item_id).collect();
         }
-        let (mut planned, mut staying) = (Vec::new(), Staying::default());
+        let mut planned = Vec::new();
+        let mut staying = Staying::default();
         for part in items.chunks(limits::DISPOSAL_ITEMS_MAX) {
             let answer = client.ask(request!(PlanDisposalRequest { item_ids: part.to_vec() })).await?;
             let more = answer.staying.unwrap_or_default();

@@ -118,9 +118,11 @@ impl Draw {
 impl Record {
     async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
         let Query { unit_id, device_id, activity_id, labels, .. } = self.conditions.into_query()?;
-        let (from_unix_ms, to_unix_ms) = (Some(self.from.0), Some(self.to.0));
+        let from_unix_ms = Some(self.from.0);
+        let to_unix_ms = Some(self.to.0);
         let query = DrawQuery { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms };
-        let (query, ratio_percent) = (Some(query), self.ratio.unwrap_or_default());
+        let query = Some(query);
+        let ratio_percent = self.ratio.unwrap_or_default();
         if self.dry_run {
             let it = client.ask(PreviewDrawRequest { query, ratio_percent }).await?;
             let fields = fields![it;
@@ -155,7 +157,8 @@ fn query_fields(it: &DrawQuery) -> Fields {
 
 async fn show(globals: &Globals, client: &Client, draw: DrawId) -> Result<(), Failure> {
     let shown = client.ask(request!(ShowDrawRequest { draw_id: draw })).await?;
-    let (json, draw) = (json::message_to_json(&shown), shown.draw.unwrap_or_default());
+    let json = json::message_to_json(&shown);
+    let draw = shown.draw.unwrap_or_default();
     let voters = columns![it: DrawVoter;
         voter: cell::node_from_wire(it.node_id), committed: cell::record_from_wire(it.commitment_record_seq),
         revealed: cell::record_from_wire(it.share_record_seq),

@@ -29,13 +29,15 @@ pub(crate) enum Event {
 impl Event {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let usual = if matches!(self, Self::Syslog(_)) { UsualRole::Auditor } else { UsualRole::System };
-        let (client, output) = (globals.connect_client(usual)?, globals.output());
+        let client = globals.connect_client(usual)?;
+        let output = globals.output();
         let (mut after, limit) = match self {
             Self::Forward(forward) => return Box::pin(forward.run(output, &client)).await,
             Self::Syslog(syslog) => return Box::pin(syslog.run(output, &client)).await,
             Self::List { after, limit } => (after, limit as usize),
         };
-        let (mut events, mut is_all) = (Vec::new(), false);
+        let mut events = Vec::new();
+        let mut is_all = false;
         while !is_all && events.len() < limit {
             let page_size = u32::try_from((limit - events.len()).min(limits::PAGE_ROWS_MAX)).expect("a page is small");
             let page = client.ask(ListEventsRequest { after, page_size, ..Default::default() }).await?;

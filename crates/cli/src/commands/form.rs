@@ -97,7 +97,8 @@ impl Which {
 
 impl Fill {
     async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let ((kind, about), said) = (self.which.parse_kind_and_subject()?, parse::collect_unique_pairs(self.fields)?);
+        let (kind, about) = self.which.parse_kind_and_subject()?;
+        let said = parse::collect_unique_pairs(self.fields)?;
         let printer = (!self.no_pdf).then(|| Printer::find(self.templates.as_deref())).transpose()?;
         let facts =
             strongroom_forms::fetch_form_facts(&globals.connect_client(UsualRole::Legal)?, kind, &about).await?;
@@ -114,11 +115,12 @@ impl Fill {
 
 impl Attach {
     async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let ((kind, about), client) = (self.which.parse_kind_and_subject()?, globals.connect_client(UsualRole::Legal)?);
+        let (kind, about) = self.which.parse_kind_and_subject()?;
+        let client = globals.connect_client(UsualRole::Legal)?;
         let facts = strongroom_forms::fetch_form_facts(&client, kind, &about).await?;
         let content = format!("{} {} 签字件", facts.form_draft(kind, &FieldValues::new()).title(), about.subject);
-        let (unit, labels) =
-            (convert::parse_text("unit", &facts.unit)?, [("content".to_owned(), content.clone())].into());
+        let unit = convert::parse_text("unit", &facts.unit)?;
+        let labels = [("content".to_owned(), content.clone())].into();
         let item =
             scans::ingest_paper(globals, &client, self.state.upload_state_folder()?, &self.scan, unit, labels).await?;
         // Told first: the item is there, even if the case refuses it.

@@ -175,7 +175,8 @@ fn count_fields(counts: &Counts) -> Fields {
 impl Covers {
     /// The scope of the hold, split into calls of a limited number of items.
     fn into_scope_batches(self) -> Result<Vec<Scope>, Failure> {
-        let (from_unix_ms, to_unix_ms) = (self.from.map(|from| from.0), self.to.map(|to| to.0));
+        let from_unix_ms = self.from.map(|from| from.0);
+        let to_unix_ms = self.to.map(|to| to.0);
         let mut query =
             Query { from_unix_ms, to_unix_ms, text: self.text.unwrap_or_default(), ..self.conditions.into_query()? };
         let named = [("officer", self.officer), ("party", self.party), ("place", self.place)];
@@ -206,7 +207,9 @@ impl Place {
         let Self { ref hold, ref authority, ref document, ref reason, covers, .. } = self;
         let scopes = covers.into_scope_batches()?;
         let bar = globals.output().new_count_progress_bar("hold", scopes.len() as u64);
-        let (mut placed, mut refused, mut counts) = (None, None, Counts::default());
+        let mut placed = None;
+        let mut refused = None;
+        let mut counts = Counts::default();
         let total = scopes.iter().map(|scope| scope.item_ids.len()).sum();
         for (index, scope) in scopes.into_iter().enumerate() {
             let request = request!(PlaceHoldRequest { hold_id: hold, authority, document, reason, scope });

@@ -55,8 +55,8 @@ impl Inbox {
         if let Some(note) = self.note {
             return note.ask_for_help_or_close_note(globals).await;
         }
-        let (inbox, output) =
-            (globals.connect_client(UsualRole::Legal)?.ask(ListInboxRequest {}).await?, globals.output());
+        let inbox = globals.connect_client(UsualRole::Legal)?.ask(ListInboxRequest {}).await?;
+        let output = globals.output();
         let entries = if self.waiting { &inbox.waiting } else { &inbox.entries };
         let columns = columns![it: InboxEntry;
             due: cell::period_end(it.due_unix_ms), task: cell::code("inbox_task", &it.kind), about: it.subject,

@@ -112,7 +112,8 @@ impl Ingest {
         output: Output,
     ) -> Result<OriginalDetails, Failure> {
         let typed = TypedValues { start: self.recorded_start, end: self.recorded_end, media_type: self.media_type };
-        let (file, FoundFile { path, within, .. }) = (found.path.as_path(), found.clone());
+        let file = found.path.as_path();
+        let FoundFile { path, within, .. } = found.clone();
         let read = tokio::task::spawn_blocking(move || {
             card::read_file_description(&path, &within, &typed).map_err(Failure::failed)
         })
@@ -156,7 +157,8 @@ impl Ingest {
 impl Run<'_> {
     /// Several at once; answers in the order in which they were found.
     async fn ingest_all(&self, found: FoundFiles, output: Output) -> Vec<Outcome> {
-        let (count, size_bytes) = (found.files.len() + found.unread.len(), found.size_bytes);
+        let count = found.files.len() + found.unread.len();
+        let size_bytes = found.size_bytes;
         let unread = found.unread.into_iter().map(|(file, why)| Outcome { file, ended: Err(Failure::failed(why)) });
         let mut outcomes: Vec<_> = (found.files.len()..).zip(unread).collect();
         let tell = |outcome: &Outcome| {
@@ -191,7 +193,8 @@ impl Run<'_> {
                         outcomes.push((position, outcome));
                     }
                     _ = ticks.tick(), if !io::stderr().is_terminal() => {
-                        let (done, sent) = (outcomes.len(), format_short_size(self.bar.position()));
+                        let done = outcomes.len();
+                        let sent = format_short_size(self.bar.position());
                         output.warn(msg!("ingest-progress", done, count, sent, size = format_short_size(size_bytes)));
                     }
                 }
@@ -209,8 +212,8 @@ impl Run<'_> {
             return Err(Failure::failed(msg!("ingest-skipped-after-timeout")));
         }
         let companion_of = if found.is_companion { find_recording_of_companion(&found.path, earlier)? } else { None };
-        let (file, original) =
-            (found.path.as_path(), self.asked.describe_original(found, companion_of, self.output).await?);
+        let file = found.path.as_path();
+        let original = self.asked.describe_original(found, companion_of, self.output).await?;
         let mut seen = 0;
         let mut see = |through: u64| {
             self.bar.inc(through.saturating_sub(seen));

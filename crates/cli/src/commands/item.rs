@@ -322,7 +322,8 @@ async fn set_labels(
     what: Vec<Labelled>,
     activity: Option<ActivityId>,
 ) -> Result<(), Failure> {
-    let (mut items, mut labels) = (Vec::new(), Vec::new());
+    let mut items = Vec::new();
+    let mut labels = Vec::new();
     for one in what {
         match one {
             Labelled::Item(item) => items.push(item),
@@ -343,7 +344,8 @@ async fn set_labels(
     let respelled =
         labels.iter().map(|(name, value)| (spellings[&words::stored_label_name(&known, name)].clone(), value.clone()));
     parse::collect_unique_pairs(respelled)?;
-    let (item, total) = (items.first(), labels.len());
+    let item = items.first();
+    let total = labels.len();
     let mut rows: Vec<LabelSet> = Vec::new();
     for (name, value) in labels {
         let answer = match item {

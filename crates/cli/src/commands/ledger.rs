@@ -133,8 +133,8 @@ async fn show_newest_checkpoint(
         page.write_line(text.trim_end());
         page.write_line("");
         let render = |message| output.lang.render(&message);
-        let (trust, suffix) =
-            (render(Message::term(auditor.trust_level_name())), render(msg!("label-trust-policy-suffix")));
+        let trust = render(Message::term(auditor.trust_level_name()));
+        let suffix = render(msg!("label-trust-policy-suffix"));
         let remark = output.lang.in_brackets(format!("{trust}{suffix} {}", verified.policy_fingerprint()));
         page.write_line(render(msg!("label-checkpoint-verified")) + &remark);
         if let Some(size) = since_size {

@@ -117,7 +117,8 @@ async fn write_off(
     archived_too: bool,
     reason: &str,
 ) -> Result<(), Failure> {
-    let (named, mut losses) = (shown::ids_to_wire(named), fetch_all(client, request).await?);
+    let named = shown::ids_to_wire(named);
+    let mut losses = fetch_all(client, request).await?;
     losses.retain(|loss| named.is_empty() || named.contains(&loss.item_id));
     if let Some(item) = named.iter().find(|item| losses.iter().all(|loss| loss.item_id != **item)) {
         return Err(
@@ -153,7 +154,8 @@ async fn write_off(
         globals.output().warn(msg!("write-off-covers-held", count = held));
     }
     let (second, first): (Vec<_>, Vec<_>) = losses.iter().partition(|loss| !loss.signatures.is_empty());
-    let (mut records, mut done) = (Vec::new(), 0);
+    let mut records = Vec::new();
+    let mut done = 0;
     for batch in [&second, &first].into_iter().flat_map(|losses| losses.chunks(limits::PAGE_ROWS_MAX)) {
         let item_ids: Vec<_> = batch.iter().map(|loss| loss.item_id.clone()).collect();
         let request = request!(WriteOffLossesRequest { item_ids, archived_too, reason });
@@ -183,7 +185,8 @@ async fn write_off(
 
 async fn recover_from_files(globals: &Globals, client: &Client, paths: &[PathBuf]) -> Result<(), Failure> {
     let request = request!(ListLossesRequest { written_off_too: true });
-    let (output, mut wanted) = (globals.output(), BTreeMap::<_, Vec<_>>::new());
+    let output = globals.output();
+    let mut wanted = BTreeMap::<_, Vec<_>>::new();
     for loss in fetch_all(client, request).await? {
         if loss.blake3.is_empty() {
             return Err(Failure::usage(msg!("loss-digests-not-shown")).or_hint(msg!("hint-recover-as-custodian")));
@@ -199,8 +202,8 @@ async fn recover_from_files(globals: &Globals, client: &Client, paths: &[PathBuf
         .map(|file| file.path)
         .chain(found.skipped.remove(&card::SkipReason::Other).unwrap_or_default())
         .collect();
-    let (mut recovered, mut failures) =
-        (Vec::new(), Vec::from_iter(found.unread.into_iter().map(|(_, why)| Failure::failed(why))));
+    let mut recovered = Vec::new();
+    let mut failures = Vec::from_iter(found.unread.into_iter().map(|(_, why)| Failure::failed(why)));
     let bar = output.new_count_progress_bar("files", files.len() as u64);
     for file in &files {
         let outcome = async {

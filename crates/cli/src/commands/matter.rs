@@ -104,12 +104,13 @@ impl Reading {
         file: &Path,
         apply: bool,
     ) -> Result<(), Failure> {
-        let (output, bytes) =
-            (globals.output(), text_file::read_bytes(file).map_err(Failure::file_error_mapper("read", file))?);
+        let output = globals.output();
+        let bytes = text_file::read_bytes(file).map_err(Failure::file_error_mapper("read", file))?;
         let mapping = self.mapped.merge_over_earlier(Default::default())?;
         let Plan { mut rows, layout, unknown } =
             Box::pin(matters::plan_matters(client, &bytes, &mapping, self.trust_clocks)).await?;
-        let (bar, mut ended) = (output.new_count_progress_bar("rows", rows.len() as u64), Ok(()));
+        let bar = output.new_count_progress_bar("rows", rows.len() as u64);
+        let mut ended = Ok(());
         if apply {
             ended =
                 Box::pin(matters::post_matters(client, &mut rows, self.complete, |count| bar.inc(count as u64))).await;
@@ -125,7 +126,8 @@ impl Reading {
         ];
         // A terminal has no room for these.
         let json = |row: &Row| {
-            let (mut json, it) = (columns.fields_of_row(row).to_json(), &row.matter);
+            let mut json = columns.fields_of_row(row).to_json();
+            let it = &row.matter;
             for (key, text) in [("kind", &it.kind), ("place", &it.place), ("party", &it.party), ("title", &it.title)] {
                 json[key] = text.as_str().into();
             }
@@ -152,7 +154,8 @@ impl Reading {
     async fn watch_folder(&self, globals: &Globals, client: &Client, folder: &Path) -> Result<(), Failure> {
         // With a wrong identity, every file would be moved to `failed`.
         client.ask(PlanMattersRequest::default()).await?;
-        let (output, mut seen) = (globals.output(), Vec::new());
+        let output = globals.output();
+        let mut seen = Vec::new();
         loop {
             let now = list_spreadsheets(folder)?;
             // A later file may correct an earlier one, so none passes one that is still being written.

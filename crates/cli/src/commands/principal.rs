@@ -111,7 +111,8 @@ impl Principal {
                 registered
             }
             Self::Rotate { principal, certificate } => {
-                let (principal_id, certificate) = (principal.to_string(), read_certificate(&certificate)?);
+                let principal_id = principal.to_string();
+                let certificate = read_certificate(&certificate)?;
                 client.sign_and_ask(request!(RotatePrincipalRequest { principal_id, certificate })).await?.principal
             }
             Self::SetCard { principal, card, reason } => {
@@ -197,7 +198,8 @@ async fn print_open_tasks(
     on: Option<UnixMillis>,
 ) -> Result<(), Failure> {
     let request = request!(ListTasksRequest { principal_id: person, to_principal_id: to, on_unix_ms: on });
-    let (it, output) = (client.ask(request).await?, globals.output());
+    let it = client.ask(request).await?;
+    let output = globals.output();
     let columns = columns![it: organisation::Task;
         task: cell::code("task", &it.kind), about: it.subject, facts: output.lang.translate_fact("facts", &it.details),
         to_settle_first: it.settle_first,
@@ -216,7 +218,8 @@ async fn print_open_tasks(
 
 /// Adds a new principal to the context if their key is on this machine, so that they can act here.
 fn add_identity_to_context(globals: &Globals, person: &PrincipalId, certificate: &Path) -> Result<(), Failure> {
-    let (context, key) = (globals.load_context()?, certificate.with_extension("key"));
+    let context = globals.load_context()?;
+    let key = certificate.with_extension("key");
     let Some(path) = globals.context.as_deref().filter(|_| key.is_file()) else { return Ok(()) };
     if context.identity(Some(person.as_str())).is_err() {
         let whole = |path: &Path| std::path::absolute(path).map_err(Failure::file_error_mapper("find", path));

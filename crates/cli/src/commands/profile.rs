@@ -179,7 +179,8 @@ fn print_check_report(
     profile: &profile::Profile,
     quotations: Option<&[Quotation]>,
 ) -> Result<(), Failure> {
-    let (explained, left) = (explain::describe_stated_values(profile), explain::list_open_values(profile));
+    let explained = explain::describe_stated_values(profile);
+    let left = explain::list_open_values(profile);
     let mut json = check_report_json(profile, &explained, &left);
     if let Some(quotations) = quotations {
         json["quotations"] = text::quotations_json(quotations);

@@ -112,8 +112,8 @@ fn print_notices(globals: &Globals, notices: &[Notice]) -> Result<(), Failure> {
 }
 
 async fn print_look_alikes(globals: &Globals) -> Result<(), Failure> {
-    let (listed, output) =
-        (globals.connect_client(UsualRole::Legal)?.ask(ListLookAlikesRequest {}).await?, globals.output());
+    let listed = globals.connect_client(UsualRole::Legal)?.ask(ListLookAlikesRequest {}).await?;
+    let output = globals.output();
     output.print_rows(&listed.groups, &columns![it: LookAlikes; register: it.kind, spellings: it.names])?;
     if !listed.groups.is_empty() {
         output.warn(msg!("hint-merge-look-alikes"));

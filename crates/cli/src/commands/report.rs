@@ -284,10 +284,12 @@ fn detail_cell(lang: Lang, detail: Detail<'_>, unit: &str) -> Cell {
 /// How many there are of each in a month and in the one before, in the order of the figures. That a unit has none of
 /// something is a figure as well; of a person only what there is is told.
 fn count_figures_for_two_months<'a>(months: [&'a [Counted]; 2], asked: Option<&'a str>, people: bool) -> Vec<Sum<'a>> {
-    let (mut sums, mut there) = (BTreeMap::new(), BTreeSet::new());
+    let mut sums = BTreeMap::new();
+    let mut there = BTreeSet::new();
     for (index, counted) in months.into_iter().enumerate() {
         for one in counted {
-            let (unit, figure) = (one.unit_id.as_str(), Figure::from_name(&one.figure));
+            let unit = one.unit_id.as_str();
+            let figure = Figure::from_name(&one.figure);
             let person = if people { one.person.as_str() } else { "" };
             let detail = if figure.is_some_and(Figure::has_period_per_entry) { "" } else { one.detail.as_str() };
             sums.entry((unit, person, figure_sort_key(&one.figure), detail)).or_insert([0_u64; 2])[index] +=

@@ -119,11 +119,9 @@ impl Request {
         let client = globals.connect_client(UsualRole::Legal)?;
         let request = match self {
             Self::Submit { act, case: Some(case), reason, fields, .. } => {
-                let ((items, left_out), fields, mut all) = (
-                    client.fetch_evidence_with_derived(case.as_str()).await?,
-                    collect_reason_and_form_fields(reason, fields)?,
-                    Vec::new(),
-                );
+                let (items, left_out) = client.fetch_evidence_with_derived(case.as_str()).await?;
+                let fields = collect_reason_and_form_fields(reason, fields)?;
+                let mut all = Vec::new();
                 left_out.into_iter().for_each(|why| globals.output().warn(why));
                 for (index, part) in items.chunks(limits::REQUEST_ITEMS_MAX).enumerate() {
                     let request = request!(SubmitRequestRequest {
@@ -149,7 +147,8 @@ impl Request {
             }
             Self::Submit { act, items, items_from, reason, fields, case: None } => {
                 let items = crate::items::Items::from_ids_and_file(items, items_from).read_at_least_one()?;
-                let (act, fields) = (i32::from(act.to_wire()), collect_reason_and_form_fields(reason, fields)?);
+                let act = i32::from(act.to_wire());
+                let fields = collect_reason_and_form_fields(reason, fields)?;
                 let submitted = client.ask(request!(SubmitRequestRequest { act, item_ids: items, fields })).await?;
                 if let Some(request) = &submitted.request {
                     warn_of_duplicate_request(globals, &client, request).await;

@@ -306,7 +306,8 @@ fn generate_receiver_key(globals: &Globals, name: &str, to: &Path) -> Result<(),
     let key = StatementKey::create()?;
     fs::create_dir_all(to).map_err(Failure::file_error_mapper("create", to))?;
     strongroom_files::file_name::check_name(name).map_err(Failure::usage)?;
-    let (private, public) = (to.join(format!("{name}.key")), to.join(format!("{name}.pub")));
+    let private = to.join(format!("{name}.key"));
+    let public = to.join(format!("{name}.pub"));
     if private.exists() {
         return Err(Failure::failed(msg!("path-already-exists", path = private.display()))
             .or_hint(msg!("hint-choose-another-key-path")));
@@ -399,7 +400,8 @@ async fn hand_over_originals(
         globals.output().warn(msg!("hint-hand-over-from-earlier"));
     }
     let handed = handed?;
-    let (session, items) = (cell::text(handed.session), copied::written_files_cell(&handed.items));
+    let session = cell::text(handed.session);
+    let items = copied::written_files_cell(&handed.items);
     let json = keys![handed; removal, begun, ended, statement].followed_by(fields![session, items]).to_json();
     globals.output().print_json_or_text(&json, |page| {
         page.write_fields(fields![handed; removal, statement, record: handed.ended]);
@@ -447,7 +449,8 @@ fn print_proposal(page: &mut Page, shown: &ShowRemovalResponse) {
 }
 
 fn show_plan(output: Output, plan: PlanRemovalResponse) -> Result<(), Failure> {
-    let (planned, staying) = (&plan.items, plan.staying.unwrap_or_default());
+    let planned = &plan.items;
+    let staying = plan.staying.unwrap_or_default();
     let is_eligible = |it: &PlannedRemoval| it.verdict.as_ref().is_none_or(|verdict| verdict.reason.is_empty());
     let columns = columns![it: PlannedRemoval;
         item: it.item_id,

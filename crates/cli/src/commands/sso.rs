@@ -64,7 +64,8 @@ pub(crate) struct Terms {
 
 impl Sso {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (client, output) = (globals.connect_client(UsualRole::Security)?, globals.output());
+        let client = globals.connect_client(UsualRole::Security)?;
+        let output = globals.output();
         match self {
             Self::Test(trial) => Box::pin(trial.run(globals, &client)).await,
             Self::Admit { terms: Terms { issuer, client_id, claim, without_auth_time }, name } => {
@@ -87,7 +88,8 @@ impl Sso {
             }
             Self::Link { mut links, from } => {
                 links.extend(from.as_deref().map(read_account_links).transpose()?.into_iter().flatten());
-                let (issuer, (principal_ids, accounts)) = (fetch_issuer(&client).await?, links.into_iter().unzip());
+                let issuer = fetch_issuer(&client).await?;
+                let (principal_ids, accounts) = links.into_iter().unzip();
                 let request = wire::LinkAccountsRequest { issuer, principal_ids, accounts, ..Default::default() };
                 let count = request.accounts.len();
                 output.print_fields(
@@ -154,7 +156,8 @@ fn redirect_uris(shown: &wire::ShowConsolesResponse) -> Vec<String> {
 async fn show(globals: &Globals, client: &Client) -> Result<(), Failure> {
     let shown = client.ask(ShowConsolesRequest {}).await?;
     let redirects = redirect_uris(&shown);
-    let (admitted, proposed) = (shown.provider.as_ref(), shown.proposed_provider.as_ref());
+    let admitted = shown.provider.as_ref();
+    let proposed = shown.proposed_provider.as_ref();
     let json = json!({ "provider": admitted.map(json::message_to_json), "proposed": proposed.map(json::message_to_json), "redirect_uris": redirects });
     let fields = |it: &Provider| fields![it; name, provider: it.issuer, client_id, claim, without_auth_time, signed_by];
     globals.output().print_json_or_text(&json, |page| {

@@ -116,7 +116,8 @@ impl Takeover {
 
 impl Run {
     async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        let (output, state) = (globals.output(), self.state.path_or_default()?);
+        let output = globals.output();
+        let state = self.state.path_or_default()?;
         let absolute = |path: &PathBuf| std::path::absolute(path).map_err(Failure::file_error_mapper("read", path));
         let folder = self.folder.as_ref().map(absolute).transpose()?;
         Settings { folder: folder.clone().unwrap_or_default(), ..Settings::default() }
@@ -138,11 +139,13 @@ impl Run {
         if let Counts { without_row: count @ 1.., new: 1.., .. } = plan.counts() {
             output.warn(msg!("takeover-rows-changed", count));
         }
-        let (mut ended, mut more) = (Ok(()), fields![]);
+        let mut ended = Ok(());
+        let mut more = fields![];
         if self.apply {
             let Counts { new: count, new_bytes, .. } = plan.counts();
-            let (bar, mut done, mut told_at) =
-                (output.new_bytes_progress_bar(&self.name, new_bytes), 0_u64, Instant::now());
+            let bar = output.new_bytes_progress_bar(&self.name, new_bytes);
+            let mut done = 0_u64;
+            let mut told_at = Instant::now();
             let tell = |bytes| {
                 bar.inc(bytes);
                 done += 1;
@@ -208,8 +211,11 @@ impl Run {
 /// Checks that the old store was seen and the cluster has every item, seals the report as a paper, and signs its digest
 /// and its figures.
 async fn seal_and_sign_report(globals: &Globals, client: &Client, asked: &Finish) -> Result<(), Failure> {
-    let (name, path, state) = (asked.name.as_str(), &asked.report, &asked.state);
-    let (output, journal) = (globals.output(), Journal::open(&state.path_or_default()?, client.cluster(), name)?);
+    let name = asked.name.as_str();
+    let path = &asked.report;
+    let state = &asked.state;
+    let output = globals.output();
+    let journal = Journal::open(&state.path_or_default()?, client.cluster(), name)?;
     let settings = journal.read_settings()?;
     settings.refuse_path_in_old_store(path)?;
     let Some(open) = find_takeover(client, name).await?.filter(|one| one.report_sha256.is_empty()) else {
@@ -257,7 +263,8 @@ async fn seal_and_sign_report(globals: &Globals, client: &Client, asked: &Finish
     if !std::fs::read(path).is_ok_and(|there| there == report) {
         write_plan_file(output, (&plan, Paper::Report), path, File::create_new(path))?;
     }
-    let ((file_name, file_name_bytes), now) = (file_name::display_name(path), client.now());
+    let (file_name, file_name_bytes) = file_name::display_name(path);
+    let now = client.now();
     let labels = [(takeover::NAME.to_owned(), name.to_owned())].into();
     let paper = OriginalDetails {
         file_name,
@@ -269,7 +276,8 @@ async fn seal_and_sign_report(globals: &Globals, client: &Client, asked: &Finish
     };
     let options = IngestOptions::new(Arc::new(state.upload_state_folder()?));
     let sealed = client.ingest_file(path, &paper, &options, &*receipt_verifier(globals)?, |_| {}).await?;
-    let (report_sha256, not_taken) = (sealed.sha256, new + bad);
+    let report_sha256 = sealed.sha256;
+    let not_taken = new + bad;
     let request =
         request!(FinishTakeoverRequest { name, report_sha256, taken, different, missing, not_taken, not_in_index });
     let record = client.sign_and_ask(request).await?.record_seq;

@@ -95,7 +95,8 @@ impl Verify {
                 remarks.iter().for_each(|remark| page.write_line(format!("! {}", output.lang.render(remark))));
             }
             if all.len() > 1 {
-                let (verified, failed) = (all.len() - bad - open, bad);
+                let verified = all.len() - bad - open;
+                let failed = bad;
                 page.write_message(match open {
                     0 => msg!("verify-summary-counts", verified, failed),
                     undecided => msg!("verify-summary-counts-undecided", verified, failed, undecided),
@@ -129,7 +130,8 @@ impl Verify {
 }
 
 fn print_verdict(checked: &CheckedPath, page: &mut Page, output: Output, whole: bool) {
-    let (path, lang) = (escape_to_one_line(&file_name::display_path(&checked.path)), output.lang);
+    let path = escape_to_one_line(&file_name::display_path(&checked.path));
+    let lang = output.lang;
     let unexplained = checked.unknown_parts().cloned().unwrap_or_default();
     let heading = |page: &mut Page, valid: Message| proofs::print_verdict_heading(page, &path, valid, &unexplained);
     let ending = |page: &mut Page, trust: TrustSource| {

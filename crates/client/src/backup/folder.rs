@@ -92,7 +92,8 @@ impl BackupFolder {
 
     /// The good parts that the next backup may have, too: those of the newest, and those that a run left which was broken off.
     pub(super) fn reusable_part_names(&self) -> Vec<Bytes> {
-        let (named, newest) = (part_names_of(&self.heads), part_names_of(self.heads.last()));
+        let named = part_names_of(&self.heads);
+        let newest = part_names_of(self.heads.last());
         let wanted = self.parts.keys().filter(|name| newest.contains(name) || !named.contains(name));
         wanted.filter(|name| self.verify_part(name).is_ok()).cloned().collect()
     }
@@ -253,7 +254,8 @@ fn read_head(path: &Path) -> Option<BackupHead> {
 /// Compares a file, as the medium has it, with the digest at its end.
 fn verify_file_digest(path: &Path) -> Result<(), BackupError> {
     let fits = || -> io::Result<bool> {
-        let (mut file, mut digest) = (File::open(path)?, Vec::new());
+        let mut file = File::open(path)?;
+        let mut digest = Vec::new();
         // Advice: where it is not taken, the cached bytes are compared.
         let _ = rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed);
         let length = file.metadata()?.len().saturating_sub(blake3::OUT_LEN as u64);

@@ -154,7 +154,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_long_wait_is_told_once() {
-        let (mut attempts, mut told) = (Attempts::new(Duration::from_secs(30), 3), Vec::new());
+        let mut attempts = Attempts::new(Duration::from_secs(30), 3);
+        let mut told = Vec::new();
         while attempts.pause_before_retry(true).await {
             told.extend(attempts.take_long_wait_notice().then(|| attempts.waited().as_secs()));
         }

@@ -95,7 +95,8 @@ impl Fetch<'_> {
     }
 
     async fn read_verified(&self) -> Result<Bytes, CopyOutError> {
-        let (wanted, item) = (&self.wanted, self.wanted.item);
+        let wanted = &self.wanted;
+        let item = self.wanted.item;
         let mut reading = self.client.range_reader(self.session, item, 0..wanted.size_bytes);
         let mut bytes = Vec::with_capacity(usize::try_from(wanted.size_bytes).unwrap_or_default());
         while let Some(piece) = reading.next().await.map_err(|error| unreachable_as_stalled_error(error, wanted, 0))? {

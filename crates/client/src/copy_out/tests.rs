@@ -104,7 +104,8 @@ async fn a_killed_copy_out_goes_on_and_spends_no_second_use() {
     grant_items_of_sizes(&running, &[MIB, 6 * MIB]);
     let folder = running.folder.path().join("out");
     let (tell, mut seen) = mpsc::channel(64);
-    let (client, out) = (running.client(), folder.clone());
+    let client = running.client();
+    let out = folder.clone();
     let task = tokio::spawn(async move {
         let note = move |progress: CopyOutProgress| {
             if progress.index == 1 && progress.done_bytes >= 2 * MIB {
@@ -172,7 +173,8 @@ async fn a_sealed_sha256_that_is_not_of_the_sealed_bytes_is_found_where_it_is_co
     let running = Running::start().await;
     grant_items_of_sizes(&running, &[2 * MIB]);
     running.fake.lock_state().granted[0].0.sha256 = Bytes::from(vec![7; 32]);
-    let (client, folder) = (running.client(), running.folder.path().join("out"));
+    let client = running.client();
+    let folder = running.folder.path().join("out");
     let both = client.copy_out(REQUEST, &BTreeMap::new(), DigestsToCompare::Both, &folder, |_| {}).await;
     assert!(matches!(both, Err(CopyOutError::WrongBytes { .. })), "{both:?}");
     assert_eq!(sorted_file_names(&folder), [STATE_FILE]);

@@ -102,7 +102,9 @@ fn prepare_requests_and_keys(members: Vec<Member>) -> Option<(Vec<Member>, Vec<I
 
 /// The receipts come first, because a "sealed" entry says that its receipt was kept.
 fn write_receipts_and_entries(verified: Vec<Verified>) -> Option<()> {
-    let (mut receipts, mut notes, mut waiting) = (Vec::new(), Vec::new(), Vec::new());
+    let mut receipts = Vec::new();
+    let mut notes = Vec::new();
+    let mut waiting = Vec::new();
     for Verified { places, blake3, receipt: bytes, note, kept } in verified {
         let Ok(path) = places.vacant_path(&blake3) else { continue };
         receipts.extend(path.clone().map(|path| together::AtomicFile { path, draft_ending: file::DRAFT, bytes }));

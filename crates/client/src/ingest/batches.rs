@@ -114,7 +114,8 @@ impl Batches {
                 state.batches_under_way += 1;
                 has_more = !state.waiting.is_empty();
             });
-            let (batches, client) = (Arc::clone(&self), client.clone());
+            let batches = Arc::clone(&self);
+            let client = client.clone();
             tokio::spawn(async move {
                 batch::ingest_batch(&client, &batches, members).await;
                 batches.state.send_modify(|state| state.batches_under_way -= 1);
@@ -123,7 +124,8 @@ impl Batches {
     }
 
     async fn await_batch_due(&self) {
-        let (mut changes, latest) = (self.state.subscribe(), Instant::now() + WAIT_MAX);
+        let mut changes = self.state.subscribe();
+        let latest = Instant::now() + WAIT_MAX;
         loop {
             let until = match &*changes.borrow_and_update() {
                 state if state.is_batch_due() => return,
@@ -149,7 +151,9 @@ impl State {
 
     /// How many of those who wait fit into one batch; at least one.
     fn next_batch_len(&self) -> usize {
-        let (half, mut bytes, mut weights) = (self.window.recent_window_size_bytes().unwrap_or(0) / 2, 0, 0);
+        let half = self.window.recent_window_size_bytes().unwrap_or(0) / 2;
+        let mut bytes = 0;
+        let mut weights = 0;
         let sizes = self.waiting.iter().take(limits::ORIGINALS_PER_CALL_MAX).map(|member| member.reader.size_bytes());
         let fitting = sizes.take_while(|size_bytes| {
             (bytes, weights) = (bytes + size_bytes, weights + size_with_overhead(*size_bytes));

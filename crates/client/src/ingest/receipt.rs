@@ -26,7 +26,8 @@ pub fn find_receipt_by_digest(folder: &Path, blake3: &ItemDigest) -> io::Result<
 }
 
 fn list_receipts_with_digest(folder: &Path, blake3: &ItemDigest) -> io::Result<Vec<PathBuf>> {
-    let (ending, mut found) = (digest_suffix(blake3), Vec::new());
+    let ending = digest_suffix(blake3);
+    let mut found = Vec::new();
     let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(found),
         entries => entries?,

@@ -77,7 +77,8 @@ async fn forward_pieces(
         let known = usize::try_from(wanted.saturating_sub(at)).unwrap_or(usize::MAX).min(piece.len());
         at += piece.split_to(known).len() as u64;
         while !piece.is_empty() {
-            let (offset_bytes, data) = (at, piece.split_to(piece.len().min(limits::SMALL_ORIGINAL_BYTES_MAX)));
+            let offset_bytes = at;
+            let data = piece.split_to(piece.len().min(limits::SMALL_ORIGINAL_BYTES_MAX));
             at += data.len() as u64;
             if with_timeout(send.send(outgoing_message(Sent::Data(UploadData { offset_bytes, data })))).await?.is_err()
             {

@@ -28,7 +28,8 @@ impl Ingest<'_> {
         key: &IdempotencyKey,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<Stored, IngestError> {
-        let (key, description) = (key.to_string(), self.description_to_wire());
+        let key = key.to_string();
+        let description = self.description_to_wire();
         let request = self.run_on_reader_thread(|reader| read_into_request(reader, key, description)).await?;
         progress(IngestProgress::Sealing);
         self.check_digest_in_response(self.ask_through_outages(progress, request).await?)
@@ -41,7 +42,9 @@ impl Ingest<'_> {
         name: &EntryName,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<IngestedItem, IngestError> {
-        let (began, size_bytes, description) = (Instant::now(), self.reader.size_bytes(), self.description_to_wire());
+        let began = Instant::now();
+        let size_bytes = self.reader.size_bytes();
+        let description = self.description_to_wire();
         let patience_left = || self.options.patience.saturating_sub(began.elapsed());
         let _probe = batches.lock_if_speed_unknown().await;
         if batches.may_batch_size(size_bytes) && description.encoded_len() <= DESCRIPTION_BYTES_MAX {
@@ -77,7 +80,8 @@ impl Ingest<'_> {
         // When patience has ended, a last attempt gives the error.
         let _turn = timeout(patience_left(), batches.alone.acquire()).await;
         let options = &IngestOptions { patience: patience_left(), ..self.options.clone() };
-        let (job, flight) = (Ingest { options, ..self.clone() }, batches.begin_measurement());
+        let job = Ingest { options, ..self.clone() };
+        let flight = batches.begin_measurement();
         let done = Box::pin(job.ingest_unbatched(name, progress)).await;
         batches.end_measurement(
             &flight,
@@ -103,8 +107,8 @@ impl Ingest<'_> {
                 self.absolute_path_text(),
                 self.claim_digests(),
             );
-            let (note, (kept, path)) =
-                (self.options.station.prepare_entry_file(name, &Entry::Sealed(sealed)), oneshot::channel());
+            let note = self.options.station.prepare_entry_file(name, &Entry::Sealed(sealed));
+            let (kept, path) = oneshot::channel();
             // The channel has room for every member. If it is closed, so is `path`.
             drop(keep.try_send(Verified {
                 places: self.receipt_locations(),
@@ -140,7 +144,9 @@ pub(super) fn read_into_request(
     idempotency_key: String,
     description: OriginalDescription,
 ) -> io::Result<IngestOriginalRequest> {
-    let (data, digests) = (reader.read_all()?, reader.final_digests()?);
-    let (blake3, sha256) = (digests.blake3.into(), digests.sha256_bytes());
+    let data = reader.read_all()?;
+    let digests = reader.final_digests()?;
+    let blake3 = digests.blake3.into();
+    let sha256 = digests.sha256_bytes();
     Ok(IngestOriginalRequest { idempotency_key, original: Some(description), data, blake3, sha256 })
 }

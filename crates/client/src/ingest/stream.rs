@@ -82,7 +82,8 @@ impl Ingest<'_> {
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<Uploaded, IngestError> {
         let mut course = Course::new(self.options.patience);
-        let (mut known, mut was_gone) = (state.item, false);
+        let mut known = state.item;
+        let mut was_gone = false;
         loop {
             // Asked anew for each stream: only the cluster knows what is committed, and whether it is sealed.
             let open = match self.open_upload(&self.client.with_deadline(&course.attempts), &state.key).await {
@@ -94,7 +95,8 @@ impl Ingest<'_> {
                 open => open?,
             };
             if known.is_none() {
-                let (name, item) = (name.clone(), open.item);
+                let name = name.clone();
+                let item = open.item;
                 self.run_on_file_thread(move |places| places.station.store_item_id(&name, item)).await?;
             }
             // A cluster forgets its answer to a key sooner than an upload that makes progress, and opens another one then.
@@ -200,7 +202,8 @@ impl Ingest<'_> {
         });
         // The node may have more than is committed: the beginning of a chunk, in its memory.
         self.hash_up_to(from, progress).await?;
-        let (item, key) = (open.item, seal_key.clone());
+        let item = open.item;
+        let key = seal_key.clone();
         let seal = move |digests: &reading::Digests| seal_request(&key, item, digests);
         self.send_file_and_await_answers(from, seal, send, answers, course, progress).await
     }
@@ -218,7 +221,8 @@ impl Ingest<'_> {
         let sending = Arc::new(Sending::at_offset(from));
         // This also stops the thread if this future is dropped.
         let _stop = sending.stop_when_dropped();
-        let (reader, told) = (self.reader.clone(), Arc::clone(&sending));
+        let reader = self.reader.clone();
+        let told = Arc::clone(&sending);
         let thread = tokio::task::spawn_blocking(move || reader.stream_and_request_seal(from, &send, &told, seal));
         let total = self.reader.size_bytes();
         let end = await_stream_end(&mut answers, total, &sending, course, progress).await;
@@ -376,8 +380,10 @@ async fn await_stream_end(
     course: &mut Course,
     progress: &mut (impl FnMut(IngestProgress) + Send),
 ) -> Result<Listened, IngestError> {
-    let (mut moved, mut sent_before) = (Instant::now(), sending.sent_bytes());
-    let (mut patience, mut arrived_bytes) = (course.attempts.patience_left(), 0);
+    let mut moved = Instant::now();
+    let mut sent_before = sending.sent_bytes();
+    let mut patience = course.attempts.patience_left();
+    let mut arrived_bytes = 0;
     loop {
         let answer = tokio::time::timeout(POLL_INTERVAL, answers.message()).await;
         let sent = sending.sent_bytes();

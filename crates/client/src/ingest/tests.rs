@@ -38,7 +38,8 @@ fn write_original_file(running: &Running, bytes: &[u8]) -> PathBuf {
 }
 
 async fn ingest(client: &Client, path: &Path, options: &IngestOptions) -> Result<IngestedItem, IngestError> {
-    let (original, ignore) = (sample_original_details(), |_| {});
+    let original = sample_original_details();
+    let ignore = |_| {};
     let job = client.ingest_file(path, &original, options, &verify_fake_receipt, ignore);
     tokio::time::timeout(TIMEOUT, job).await.expect("in time")
 }
@@ -97,7 +98,9 @@ async fn a_killed_client_goes_on_with_the_same_upload() {
     let bytes = pseudorandom_footage(16 * MIB);
     let path = write_original_file(&running, &bytes);
     let (committed, mut seen) = mpsc::channel(64);
-    let (client, killed, options_then) = (running.client(), path.clone(), fresh_ingest_options(&running));
+    let client = running.client();
+    let killed = path.clone();
+    let options_then = fresh_ingest_options(&running);
     let task = tokio::spawn(async move {
         let original = sample_original_details();
         let tell = move |progress| {
@@ -121,7 +124,9 @@ async fn a_killed_client_goes_on_with_the_same_upload() {
     tokio::time::timeout(TIMEOUT, released).await.expect("its thread ends too");
 
     let mut hashed = 0;
-    let (original, options, client) = (sample_original_details(), fresh_ingest_options(&running), running.client());
+    let original = sample_original_details();
+    let options = fresh_ingest_options(&running);
+    let client = running.client();
     let note = |progress| {
         if let IngestProgress::Hashing { done_bytes, .. } = progress {
             hashed = done_bytes;
@@ -192,7 +197,9 @@ async fn a_file_that_changes_while_it_is_read_is_not_sealed_and_its_stream_does_
     let running = Running::start().await;
     let bytes = pseudorandom_footage(24 * MIB);
     let path = write_original_file(&running, &bytes);
-    let (original, options, client) = (sample_original_details(), fresh_ingest_options(&running), running.client());
+    let original = sample_original_details();
+    let options = fresh_ingest_options(&running);
+    let client = running.client();
     let spoil = |progress| {
         if progress
             == (IngestProgress::Committed { done_bytes: 2 * MIB, arrived_bytes: 2 * MIB, total_bytes: 24 * MIB })
@@ -281,9 +288,11 @@ async fn copies_that_are_sent_at_once_are_one_item_and_each_has_its_receipt() {
     let one = write_original_file(&running, &pseudorandom_footage(5 * MIB));
     let other = running.folder.path().join("copy.mp4");
     fs::copy(&one, &other).expect("copies");
-    let (client, options) = (running.client(), fresh_ingest_options(&running));
+    let client = running.client();
+    let options = fresh_ingest_options(&running);
     let (first, second) = tokio::join!(ingest(&client, &one, &options), ingest(&client, &other, &options));
-    let (first, second) = (first.expect("ingested"), second.expect("ingested"));
+    let first = first.expect("ingested");
+    let second = second.expect("ingested");
     assert_eq!((first.item, running.fake.lock_state().uploads.len()), (second.item, 1));
     let copy = if second.already_ingested { &second } else { &first };
     assert!(copy.already_ingested && copy.copy_of.is_some(), "{copy:?}");
@@ -405,7 +414,8 @@ async fn a_receipt_that_this_cluster_does_not_stand_by_keeps_nothing_from_being_
 async fn what_the_cluster_lost_is_sent_again_and_its_old_receipt_is_set_aside() {
     for (is_beside, remembers) in [(true, true), (true, false), (false, true), (false, false)] {
         let running = Running::start().await;
-        let (path, client) = (write_original_file(&running, &pseudorandom_footage(2 * MIB)), running.client());
+        let path = write_original_file(&running, &pseudorandom_footage(2 * MIB));
+        let client = running.client();
         let receipt = if is_beside {
             ReceiptDestination::Beside
         } else {
@@ -431,7 +441,8 @@ async fn what_the_cluster_lost_is_sent_again_and_its_old_receipt_is_set_aside() 
 #[tokio::test]
 async fn what_was_disposed_of_or_removed_is_not_sent_again() {
     let running = Running::start().await;
-    let (path, client) = (write_original_file(&running, &pseudorandom_footage(2 * MIB)), running.client());
+    let path = write_original_file(&running, &pseudorandom_footage(2 * MIB));
+    let client = running.client();
     let first = ingest(&client, &path, &fresh_ingest_options(&running)).await.expect("ingested");
     for (reason, is_gone) in [(Reason::Disposed, true), (Reason::Removed, true), (Reason::Restricted, false)] {
         running.fake.lock_state().receipts_refused = Some(reason);
@@ -557,7 +568,8 @@ async fn a_cluster_that_asks_to_try_again_is_waited_for_until_patience_ends() {
             IngestProgress::Sealing => running.fake.lock_state().refuse = Some(Reason::NoLeader),
             IngestProgress::Hashing { .. } | IngestProgress::Committed { .. } => {}
         };
-        let (original, options) = (sample_original_details(), fresh_ingest_options(&running));
+        let original = sample_original_details();
+        let options = fresh_ingest_options(&running);
         let job = client.ingest_file(&path, &original, &options, &verify_fake_receipt, tell);
         tokio::time::timeout(TIMEOUT, job).await.expect("in time").expect("ingested, with a leader");
         assert_eq!(told, if size == 100 { 3 } else { 6 });

@@ -96,7 +96,8 @@ fn invert(mut matrix: Vec<Row>) -> Vec<Row> {
         for row in [&mut matrix[column], &mut inverse[column]] {
             row.iter_mut().for_each(|cell| *cell = galois_8::mul(*cell, scale));
         }
-        let (pivot_row, pivot_inverse) = (matrix[column].clone(), inverse[column].clone());
+        let pivot_row = matrix[column].clone();
+        let pivot_inverse = inverse[column].clone();
         for row in (0..size).filter(|row| *row != column) {
             let factor = matrix[row][column];
             add_scaled_row(&mut matrix[row], factor, &pivot_row);
@@ -161,7 +162,9 @@ mod tests {
             [1_u8, 7, 101].map(|step| (0..=255_u8).map(|byte| byte.wrapping_mul(step)).collect());
         let inputs = [&inputs[0][..], &inputs[1], &inputs[2]];
         for factor in 0..=255 {
-            let (row, mut by_table, mut by_kernel) = ([factor, 1, !factor], [9; 256], [5; 256]);
+            let row = [factor, 1, !factor];
+            let mut by_table = [9; 256];
+            let mut by_kernel = [5; 256];
             multiply_window(&row, &inputs, &mut by_table, 0, false);
             multiply_window(&row, &inputs, &mut by_kernel, 0, cpu::may_run_simd_erasure_kernels());
             assert_eq!(by_table, by_kernel, "{factor}");

@@ -103,7 +103,8 @@ fn any_k_shards_give_the_chunk_and_every_other_shard() {
 #[test]
 fn full_chunks_and_their_windows_survive_in_every_width() {
     for (data, parity) in [(1, 1), (2, 2), (3, 2), (4, 2), (6, 3), (16, 4)] {
-        let (scheme, sealed) = (scheme(data, parity), pseudorandom_bytes(CHUNK_BYTES));
+        let scheme = scheme(data, parity);
+        let sealed = pseudorandom_bytes(CHUNK_BYTES);
         let shards = encode(scheme, &sealed);
         let lost_first: Vec<usize> = (scheme.parity_shards()..scheme.total_shards()).collect();
         let chunk = reconstruct(scheme, &keep_only_shards(&shards, &lost_first), CHUNK_BYTES).expect("k shards");
@@ -132,7 +133,8 @@ fn no_full_data_shard_is_copied() {
 
 #[test]
 fn shards_that_cannot_give_anything_are_refused() {
-    let (scheme, sealed) = (scheme(4, 2), pseudorandom_bytes(100));
+    let scheme = scheme(4, 2);
+    let sealed = pseudorandom_bytes(100);
     let shards = encode(scheme, &sealed);
     let three = keep_only_shards(&shards, &[0, 2, 5]);
     assert_eq!(reconstruct(scheme, &three, 100), Err(ReconstructError::TooFew { scheme, found: 3 }));
@@ -154,7 +156,8 @@ fn shards_that_cannot_give_anything_are_refused() {
 
 #[test]
 fn honest_shards_decode_whichever_k_come() {
-    let (scheme, sealed) = (scheme(4, 2), pseudorandom_bytes(1001));
+    let scheme = scheme(4, 2);
+    let sealed = pseudorandom_bytes(1001);
     let all = with_indexes_and_tags(&encode(scheme, &sealed));
     for count in 4..=6 {
         for kept in subsets_of_size(6, count) {
@@ -186,7 +189,9 @@ fn as_many_liars_as_parity_shards_are_named() {
 #[test]
 fn liars_that_agree_with_each_other_do_not_win() {
     // Two nodes serve shards of another chunk, tag included; together with two honest ones they decode to a third.
-    let (scheme, sealed, other) = (scheme(4, 2), pseudorandom_bytes(1000), seeded_bytes(1000, 99));
+    let scheme = scheme(4, 2);
+    let sealed = pseudorandom_bytes(1000);
+    let other = seeded_bytes(1000, 99);
     let false_shards = encode(scheme, &other);
     let mut shards = with_indexes_and_tags(&encode(scheme, &sealed));
     for liar in [1, 4] {
@@ -200,7 +205,8 @@ fn liars_that_agree_with_each_other_do_not_win() {
 
 #[test]
 fn a_false_tag_is_a_lie_even_in_the_majority() {
-    let (scheme, sealed) = (scheme(4, 2), pseudorandom_bytes(1000));
+    let scheme = scheme(4, 2);
+    let sealed = pseudorandom_bytes(1000);
     let mut shards = with_indexes_and_tags(&encode(scheme, &sealed));
     for shard in &mut shards[..5] {
         shard.2 = GcmTag::new([0xee; 16]);
@@ -215,7 +221,8 @@ fn a_false_tag_is_a_lie_even_in_the_majority() {
 #[test]
 fn lies_in_the_padding_are_found_too() {
     // 17 bytes in 4+2: the last data shard holds 2 bytes and 3 zeros that no name covers.
-    let (scheme, sealed) = (scheme(4, 2), pseudorandom_bytes(17));
+    let scheme = scheme(4, 2);
+    let sealed = pseudorandom_bytes(17);
     let honest = with_indexes_and_tags(&encode(scheme, &sealed));
     for (liar, kept) in
         [(3, vec![0, 1, 2, 3, 4, 5]), (3, vec![0, 1, 2, 3]), (4, vec![0, 1, 2, 4, 5]), (5, vec![0, 1, 3, 4, 5])]
@@ -232,8 +239,10 @@ fn lies_in_the_padding_are_found_too() {
 
 #[test]
 fn unfit_shards_are_liars_and_too_few_or_repeated_ones_are_refused() {
-    let (scheme, sealed) = (scheme(4, 2), pseudorandom_bytes(1000));
-    let (name, mut shards) = (chunk_digest(&sealed), with_indexes_and_tags(&encode(scheme, &sealed)));
+    let scheme = scheme(4, 2);
+    let sealed = pseudorandom_bytes(1000);
+    let name = chunk_digest(&sealed);
+    let mut shards = with_indexes_and_tags(&encode(scheme, &sealed));
     shards[1].1.truncate(249);
     shards[5].0 = ShardIndex(6);
     let decoded = decode_verified(scheme, shards.clone(), 1000, &name).expect("four fit");
@@ -249,7 +258,8 @@ fn unfit_shards_are_liars_and_too_few_or_repeated_ones_are_refused() {
 
 #[test]
 fn the_search_ends_at_its_limit_and_a_larger_one_goes_on() {
-    let (scheme, sealed) = (scheme(16, 4), pseudorandom_bytes(160));
+    let scheme = scheme(16, 4);
+    let sealed = pseudorandom_bytes(160);
     let mut shards = with_indexes_and_tags(&encode(scheme, &sealed));
     for shard in &mut shards[12..16] {
         corrupt_byte(&mut shard.1, 0);
@@ -264,7 +274,8 @@ fn the_search_ends_at_its_limit_and_a_larger_one_goes_on() {
 
 #[test]
 fn more_liars_than_parity_give_nothing() {
-    let (scheme, sealed) = (scheme(2, 1), pseudorandom_bytes(100));
+    let scheme = scheme(2, 1);
+    let sealed = pseudorandom_bytes(100);
     let mut shards = with_indexes_and_tags(&encode(scheme, &sealed));
     corrupt_byte(&mut shards[0].1, 3);
     corrupt_byte(&mut shards[2].1, 4);
@@ -281,7 +292,8 @@ proptest! {
         len in 1..100_000_usize,
         order in any::<u64>(),
     ) {
-        let (scheme, sealed) = (scheme(data, parity), pseudorandom_bytes(len));
+        let scheme = scheme(data, parity);
+        let sealed = pseudorandom_bytes(len);
         let mut shards = with_indexes_and_tags(&encode(scheme, &sealed));
         // Lose as many as may be lost, then let none, or the only spare one, lie.
         let keys = seeded_bytes(shards.len(), order);
@@ -301,7 +313,8 @@ proptest! {
 fn a_shard_is_made_anew_from_any_k_right_ones_and_from_no_others() {
     for (scheme, len) in [(scheme(4, 2), 1), (scheme(4, 2), 4097), (scheme(3, 2), 3000), (scheme(1, 2), 50)] {
         let sealed = pseudorandom_bytes(len);
-        let (shards, name) = (encode(scheme, &sealed), chunk_digest(&sealed));
+        let shards = encode(scheme, &sealed);
+        let name = chunk_digest(&sealed);
         for kept in subsets_of_size(scheme.total_shards(), scheme.data_shards()) {
             let honest: Vec<_> = kept.iter().rev().map(|index| with_indexes_and_tags(&shards).remove(*index)).collect();
             for (wanted, shard) in shards.iter().enumerate() {

@@ -212,7 +212,8 @@ fn partition_plausible_shards(
         return Err(DecodeError::Repeated { name: *name, index: pair[0].0 });
     }
     let shard_bytes = scheme.shard_bytes(sealed_bytes);
-    let (mut fit, mut unfit) = (Vec::with_capacity(shards.len()), Vec::new());
+    let mut fit = Vec::with_capacity(shards.len());
+    let mut unfit = Vec::new();
     for (index, bytes, tag) in shards {
         let position = usize::from(index.0);
         if position < scheme.total_shards() && bytes.len() == shard_bytes {

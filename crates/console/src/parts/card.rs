@@ -111,7 +111,8 @@ pub(crate) fn replace_ids_with_names(v: &PageRequest, text: &str) -> Markup {
 
 /// Everything of a card but its picture. `more` is what a screen has to add.
 pub(crate) fn card_text_html(v: &PageRequest, item: &Item, more: &Markup) -> Markup {
-    let (about, address) = (cached_hit_or_fallback(v, item), item_address(&item.item_id));
+    let about = cached_hit_or_fallback(v, item);
+    let address = item_address(&item.item_id);
     let marked = |text: &str| highlight_matches(text, &about.matches);
     let twins = Twins::find_on_page(v, item, &about);
     let kinds = item.restrictions.iter().map(|it| &it.kind).chain([&item.restriction]);
@@ -194,7 +195,8 @@ pub(crate) fn highlight_matches(text: &str, matches: &[String]) -> Markup {
     let first_in = |text: &str| {
         matches.iter().filter(|one| !one.is_empty()).filter_map(|one| Some((text.find(one)?, one.len()))).min()
     };
-    let (mut pieces, mut rest) = (Vec::new(), text);
+    let mut pieces = Vec::new();
+    let mut rest = text;
     while let Some((at, length)) = first_in(rest) {
         pieces.push(rest[..at + length].split_at(at));
         rest = &rest[at + length..];

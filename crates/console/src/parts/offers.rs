@@ -235,7 +235,8 @@ impl Settling {
     }
 
     fn render_and_collect_refused(&mut self, v: &PageRequest, buttons: Vec<Button>) -> Markup {
-        let (mut allowed, mut ways) = (Vec::new(), Vec::new());
+        let mut allowed = Vec::new();
+        let mut ways = Vec::new();
         for button in buttons {
             match self.verdicts.get(&button.address) {
                 Some(View::Refused(refusal)) => {

@@ -161,8 +161,9 @@ impl Sheet {
 
     fn to_xlsx(&self) -> Result<Vec<u8>, XlsxError> {
         const A4: u8 = 9;
-        let (mut book, bold, percent) =
-            (Workbook::new(), Format::new().set_bold(), Format::new().set_num_format("0.0%"));
+        let mut book = Workbook::new();
+        let bold = Format::new().set_bold();
+        let percent = Format::new().set_num_format("0.0%");
         let sheet = book.add_worksheet().set_paper_size(A4).set_landscape().set_print_fit_to_pages(1, 0);
         sheet.set_freeze_panes(2, 0)?.set_repeat_rows(0, 1)?.write_string_with_format(
             0,

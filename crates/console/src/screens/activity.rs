@@ -66,7 +66,8 @@ const TABS: &[(&str, &str)] = &[
 ];
 
 async fn list(v: &PageRequest) -> Answer {
-    let (with_gaps, overdue) = (v.param("only") == "gaps", v.param("only") == "overdue");
+    let with_gaps = v.param("only") == "gaps";
+    let overdue = v.param("only") == "overdue";
     let request = request!(ListActivitiesRequest {
         unit_id: v.param_line("unit"),
         person: v.param_line("person"),
@@ -184,8 +185,8 @@ fn open_tasks_html(v: &PageRequest, one: &Activity, report: &ActivityReport, ite
     }
     for gap in report.gaps.iter().filter(|gap| gap.closed_by.is_none()) {
         // A form holds whole seconds, and the interruption has to cover all of the gap.
-        let (from, until) =
-            (time::format_date_time(gap.from_unix_ms), time::format_date_time(gap.to_unix_ms.saturating_add(999)));
+        let from = time::format_date_time(gap.from_unix_ms);
+        let until = time::format_date_time(gap.to_unix_ms.saturating_add(999));
         let length = time::format_rough_duration(v, gap.to_unix_ms.saturating_sub(gap.from_unix_ms));
         let what = if gap.unknown {
             t!(v, "activity-not-known-for-from", length, from)

@@ -88,7 +88,8 @@ async fn list(v: &PageRequest) -> Answer {
 }
 
 async fn search_cases(v: &PageRequest, text: &str, state: &str) -> Result<(Vec<Case>, Bytes), Stop> {
-    let (mut found, mut page_token) = (Vec::new(), v.parse_page_token()?);
+    let mut found = Vec::new();
+    let mut page_token = v.parse_page_token()?;
     for _ in 0..LOOKS_MAX {
         let mut page = v.call_cluster(ListCasesRequest { page_size: 0, page_token }).await?;
         page.cases.retain(|case| {
@@ -287,7 +288,8 @@ fn correction_or_propose_link(v: &PageRequest, corrections: [&str; 2], propose: 
 /// The activities in which these items were recorded, the earliest first, and the numbers of those that cannot be read.
 async fn fetch_activity_reports(v: &PageRequest, items: &[Item]) -> (Vec<ActivityReport>, Vec<String>) {
     let ids: BTreeSet<_> = items.iter().flat_map(|item| item.activity_ids.clone()).collect();
-    let (mut reports, mut unread) = (Vec::new(), Vec::new());
+    let mut reports = Vec::new();
+    let mut unread = Vec::new();
     for id in ids {
         match v.call_cluster(ShowActivityRequest { activity_id: id.clone() }).await {
             Ok(shown) => reports.extend(shown.report),

@@ -62,7 +62,8 @@ async fn set_preference(v: &PageRequest) -> Answer {
 /// Tells `idle.js` who is logged in and for how long yet. A page from an earlier login gets a new key for its forms.
 async fn serve_idle_status(v: &PageRequest) -> Answer {
     let key = (!v.has_valid_form_key()).then(|| v.form_key());
-    let (seconds, at_most) = (v.idle_time_left().as_secs(), v.login_lifetime_left().map(|left| left.as_secs()));
+    let seconds = v.idle_time_left().as_secs();
+    let at_most = v.login_lifetime_left().map(|left| left.as_secs());
     let json = serde_json::json!({ "person": v.me.name, "seconds": seconds, "atMost": at_most, "key": key });
     Ok(Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, "application/json")], json.to_string().into()))
 }

@@ -83,7 +83,8 @@ async fn begin_copy_session(v: &PageRequest) -> Answer {
 
 async fn list_files(v: &PageRequest) -> Answer {
     let copy = streaming::require_open_viewing(v, Purpose::Copy)?;
-    let (id, here) = (&copy.request, format!("/copying/{}", copy.session));
+    let id = &copy.request;
+    let here = format!("/copying/{}", copy.session);
     v.fetch_items_for_cards(&Vec::from_iter(copy.items.iter().map(|item| item.item_id.clone()))).await;
     let rows = copy.items.iter().zip(name::plan_names(&copy.items)).enumerate().map(|(index, (item, name))| {
         let named = html! {
@@ -166,7 +167,8 @@ async fn download_receipt(v: &PageRequest) -> Answer {
 
 async fn end_copy_session(v: &PageRequest) -> Answer {
     let copy = streaming::require_open_viewing(v, Purpose::Copy)?;
-    let (complete, left) = (v.has_param("complete"), copy.unused_item_count());
+    let complete = v.has_param("complete");
+    let left = copy.unused_item_count();
     if complete && left > 0 {
         let way = parts::main_button(v, &format!("/copying/{}", copy.session), v.translate("copy-go-on-downloading"));
         return cannot_end_yet_page(v, &t!(v, "copy-files-not-downloaded-yet", left), &way);

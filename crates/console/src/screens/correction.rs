@@ -126,7 +126,8 @@ async fn correct_extension_or_trigger(v: &PageRequest) -> Answer {
 }
 
 async fn correct_binding(v: &PageRequest) -> Answer {
-    let (case_id, item_id) = (v.param_line("case"), v.parse_item_id("item")?);
+    let case_id = v.param_line("case");
+    let item_id = v.parse_item_id("item")?;
     let items = v.fetch_items_for_cards(std::slice::from_ref(&item_id)).await;
     let title = t!(v, "correction-take-item-out-case", case_id);
     require_reason_form(
@@ -144,7 +145,8 @@ async fn correct_case_retention_term(v: &PageRequest) -> Answer {
         Form::new(title, address_by_kind_and_id("case", &case_id)).with_fields(super::case::term_fields(v)),
     )?;
     let term_months = super::case::parse_term_months(v)?;
-    let (record_seq, date_unix_ms) = (v.parse_param("record")?, v.parse_instant("date")?);
+    let record_seq = v.parse_param("record")?;
+    let date_unix_ms = v.parse_instant("date")?;
     submit_proposal(
         v,
         mistake::Kind::Archive(Archive {

@@ -196,7 +196,8 @@ async fn show(v: &PageRequest) -> Answer {
         )
         .with_fact(v.translate("ui-supervisors"), v.join_words(done.supervisors.clone()))
         .with_fact(v.translate("disposal-signed"), signatures);
-    let (pending, next) = (pending_part_choices(v, &shown.parts), describe_next_step(v, &batch));
+    let pending = pending_part_choices(v, &shown.parts);
+    let next = describe_next_step(v, &batch);
     Page::new(t!(v, "disposal-disposal", disposal = batch.disposal_id))
         .with_breadcrumb("/disposals", v.translate("disposal-batches"))
         .with_html_beside_title(matter::state_tag(v, "state", batch.state_word()))
@@ -461,8 +462,8 @@ async fn download_certificate(v: &PageRequest) -> Answer {
 }
 
 async fn going_and_staying_items_html(v: &PageRequest, shown: &ShowDisposalResponse) -> Markup {
-    let (going, staying) =
-        (items_section(v, shown).await, fetch_staying_items_section(v, shown.staying.as_ref()).await);
+    let going = items_section(v, shown).await;
+    let staying = fetch_staying_items_section(v, shown.staying.as_ref()).await;
     html! { (going) (staying) }
 }
 

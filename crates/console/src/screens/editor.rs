@@ -47,7 +47,8 @@ async fn show_editor_or_apply_edits(v: &PageRequest) -> Answer {
     let source = session_item_in_path(v, &copy)?;
     let item =
         v.call_cluster(ShowItemRequest { item_id: source.granted.item_id.clone() }).await?.item.unwrap_or_default();
-    let (mut probed, title) = (probe_item(v, &copy).await?, v.translate("ui-cut-and-mask"));
+    let mut probed = probe_item(v, &copy).await?;
+    let title = v.translate("ui-cut-and-mask");
     let upload = parts::link_if_allowed(
         v,
         &super::copy::derived_file_upload_address(&copy, &item.item_id),
@@ -76,7 +77,8 @@ async fn show_editor_or_apply_edits(v: &PageRequest) -> Answer {
         .filter(|draft| draft.id == v.param("draft"))
         .map(|draft| draft.fields.clone());
     let form = |probed: &ProbedFile| {
-        let (before, spoken) = (before.as_deref().unwrap_or_default(), spoken.as_ref());
+        let before = before.as_deref().unwrap_or_default();
+        let spoken = spoken.as_ref();
         let desk = desk::desk_html(v, &desk::Laid { item: &item, probed, before, transcripts: &transcripts, spoken });
         Form::new(title, format!("/copying/{}", copy.session))
             .with_introduction(desk)
@@ -139,13 +141,15 @@ async fn fetch_and_measure_original<'a>(
     (item, probed): (&'a Item, &mut ProbedFile),
     folder: &Scratch,
 ) -> Result<(Film<'a>, Option<String>), Stop> {
-    let (job, failed) = (Job::new(v.lang), |failure| v.stop_from_failure(&failure));
+    let job = Job::new(v.lang);
+    let failed = |failure| v.stop_from_failure(&failure);
     copy.lock_editing_state().job = Some(job.clone());
     let film = session_item_in_path(v, copy)?
         .download_film(&job, (item, probed.tracks.chosen_track_numbers()), folder.path())
         .await
         .map_err(failed)?;
-    let (last_s, index) = (film.last_frame_start_seconds().await.map_err(failed)?, v.parse_param("index")?);
+    let last_s = film.last_frame_start_seconds().await.map_err(failed)?;
+    let index = v.parse_param("index")?;
     copy.lock_editing_state().probed.entry(index).and_modify(|known| _ = known.extend_to_measured_length(last_s));
     // The desk's search for late tracks may have broken off.
     let found = film.to_probed_file();
@@ -160,7 +164,8 @@ async fn fetch_and_measure_original<'a>(
 
 /// The item that the path names, with the tracks that are asked for.
 async fn probe_item(v: &PageRequest, copy: &Viewing) -> Result<ProbedFile, Stop> {
-    let (source, index) = (session_item_in_path(v, copy)?, v.parse_param("index")?);
+    let source = session_item_in_path(v, copy)?;
+    let index = v.parse_param("index")?;
     let known = copy.lock_editing_state().probed.get(&index).cloned();
     let probed = match known {
         Some(probed) => probed,
@@ -187,10 +192,8 @@ async fn seal_derived_item(
     original: &Item,
     made: Result<DerivedFile, Failure>,
 ) -> Result<ItemId, Stop> {
-    let (made, request) = (
-        made.map_err(|failure| v.stop_from_failure(&failure))?,
-        copy.request.parse().expect("the cluster has named it"),
-    );
+    let made = made.map_err(|failure| v.stop_from_failure(&failure))?;
+    let request = copy.request.parse().expect("the cluster has named it");
     let sealed = Box::pin(made.seal(&v.client, original, request, &*v.console.verify_receipt)).await;
     let sealed = sealed.map_err(|failure| v.stop_from_failure(&failure))?;
     copy.lock_editing_state().worked_on.extend(copy.items.iter().position(|one| one.item_id == original.item_id));

@@ -32,8 +32,8 @@ async fn enrol_passkey(v: &PageRequest) -> Answer {
     let code = v.param("code").replace([' ', '-'], "");
     // The offer uses the invitation up, so a form that is sent again does not ask for it.
     if v.has_param("_signature") {
-        let (offer, (key, assertion)) =
-            (passkey_offer_from_form(v, code, v.param_line("person"))?, sign::parse_signature_from_form(v)?);
+        let offer = passkey_offer_from_form(v, code, v.param_line("person"))?;
+        let (key, assertion) = sign::parse_signature_from_form(v)?;
         let check = format_check_code(&Sha256::digest(&offer.public_key));
         Box::pin(v.client.send_passkey_signed(offer, &key, &assertion)).await?;
         return verification_code_page(v, &check);
@@ -46,8 +46,8 @@ async fn enrol_passkey(v: &PageRequest) -> Answer {
 }
 
 fn passkey_creation_page(v: &PageRequest, invitation: &ShowInvitationResponse) -> Answer {
-    let (person, known) =
-        (&invitation.principal_id, invitation.credential_ids.iter().map(hex::encode).collect::<Vec<_>>());
+    let person = &invitation.principal_id;
+    let known = invitation.credential_ids.iter().map(hex::encode).collect::<Vec<_>>();
     Page::new(t!(v, "enrol-make-key-for", person)).with_asset("keys.js").into_answer(html! {
         form.box.stack method="post" action="/enrol" data-make data-rp=(invitation.rp_id) data-person=(person)
             data-credentials=(known.join(" ")) {

@@ -123,7 +123,8 @@ impl Films {
     }
 
     fn visit_heading_html(&self, v: &PageRequest, visit: &[Film]) -> Markup {
-        let (first, (activity, device, _)) = (&visit[0].about, visit[0].group_key());
+        let first = &visit[0].about;
+        let (activity, device, _) = visit[0].group_key();
         let names: Vec<_> =
             [&first.party, &first.matter].into_iter().filter(|name| !name.is_empty()).cloned().collect();
         let title = match (activity, device) {
@@ -132,9 +133,8 @@ impl Films {
             (activity, _) if names.is_empty() => activity.to_owned(),
             _ => names.join(" · "),
         };
-        let (address, marked) = (matter::address_by_kind_and_id("activity", activity), |text: &str| {
-            card::highlight_matches(text, &first.matches)
-        });
+        let address = matter::address_by_kind_and_id("activity", activity);
+        let marked = |text: &str| card::highlight_matches(text, &first.matches);
         // A station may name an activity that nobody has opened yet. An opened one has officers and a place.
         let is_opened = !activity.is_empty() && !first.place.is_empty();
         html! { .heading {

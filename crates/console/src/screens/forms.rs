@@ -34,7 +34,8 @@ pub(super) fn forms_button(v: &PageRequest, of: &str, about: &str) -> Markup {
 }
 
 async fn list(v: &PageRequest) -> Answer {
-    let (of, about) = (v.param("of"), v.param("about"));
+    let of = v.param("of");
+    let about = v.param("about");
     let sources: &[SubjectKind] = match of {
         "requests" => &[SubjectKind::Request, SubjectKind::Case],
         "cases" => &[SubjectKind::Case],
@@ -156,7 +157,8 @@ async fn download_filled_form(v: &PageRequest) -> Answer {
         }
         None => None,
     };
-    let (kind, unit) = (v.parse_param::<Kind>("kind")?, v.has_param("unit").then(|| v.param_line("unit")));
+    let kind = v.parse_param::<Kind>("kind")?;
+    let unit = v.has_param("unit").then(|| v.param_line("unit"));
     // Its subject names a file, which would be one of this machine.
     if kind.subject_kind() == SubjectKind::Transcript {
         return Err(v.invalid_input_error(v.translate("forms-transcript-printed-where-written")));
@@ -164,7 +166,8 @@ async fn download_filled_form(v: &PageRequest) -> Answer {
     let about = FormSubject { subject: v.param_line("about"), period, unit };
     let facts = strongroom_forms::fetch_form_facts(&v.client, kind, &about).await.map_err(stop)?;
     let blank = facts.form_draft(kind, &FieldValues::new());
-    let (open, input) = (blank.fields_to_type(), |name: &str| format!("field-{name}"));
+    let open = blank.fields_to_type();
+    let input = |name: &str| format!("field-{name}");
     let needed = v.translate("forms-final-needs-field");
     let discs: form::Choices =
         facts.disc_numbers().into_iter().map(|disc| (disc.to_owned(), disc.to_owned())).collect();
@@ -216,7 +219,8 @@ fn form_error_to_stop(v: &PageRequest, error: FormError) -> Stop {
 
 async fn render_and_download_pdf(v: &PageRequest, form: &strongroom_forms::Form) -> Answer {
     let stop = |error| form_error_to_stop(v, error);
-    let (printer, _turn) = (Printer::find(None).map_err(stop)?, PRINTS.acquire().await);
+    let printer = Printer::find(None).map_err(stop)?;
+    let _turn = PRINTS.acquire().await;
     let pdf = printer.render_pdf(form).await.map_err(stop)?;
     Ok(Reply::download(&form.file_name("pdf"), "application/pdf", pdf))
 }

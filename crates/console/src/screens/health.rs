@@ -105,10 +105,8 @@ async fn availability_summary_html(v: &PageRequest, status: &ShowStatusResponse)
 
 fn concerns_section(v: &PageRequest, status: &ShowStatusResponse) -> Markup {
     let detailed = |it: &strongroom_proto::cluster::Concern| {
-        let (message, remedy) = (
-            v.render_wire_message(&it.message, it.message_typed.as_ref()),
-            v.render_wire_message(&it.remedy, it.remedy_typed.as_ref()),
-        );
+        let message = v.render_wire_message(&it.message, it.message_typed.as_ref());
+        let remedy = v.render_wire_message(&it.remedy, it.remedy_typed.as_ref());
         html! { (message) " " code { (it.code) } div.dim { (remedy) } }
     };
     let mut concerns: Vec<_> = match status.concern_details.is_empty() {
@@ -223,7 +221,8 @@ fn archives_section(v: &PageRequest, archives: Option<&[Archive]>) -> Markup {
 fn capacity_section(v: &PageRequest, status: &ShowStatusResponse, now: &Sample) -> Markup {
     let scheme = status.risks.iter().find_map(|risk| risk.new_scheme.parse::<ErasureScheme>().ok());
     let room = scheme.map(|scheme| {
-        let (data, parity) = (scheme.data_shards() as u64, scheme.parity_shards() as u64);
+        let data = scheme.data_shards() as u64;
+        let parity = scheme.parity_shards() as u64;
         t!(v, "health-about-size-scheme", size = parts::format_size(now.free_bytes / (data + parity) * data), scheme)
     });
     let facts = Facts::new()

@@ -41,8 +41,8 @@ async fn explain_refusal_or_redirect(v: &PageRequest) -> Answer {
 }
 
 async fn ask_for_help(v: &PageRequest) -> Answer {
-    let (to, text) =
-        (v.param_line("to"), format!("{} {}", v.param_line("words"), v.param_line("matter")).trim().to_owned());
+    let to = v.param_line("to");
+    let text = format!("{} {}", v.param_line("words"), v.param_line("matter")).trim().to_owned();
     v.call_cluster(AskHelpRequest {
         to: to.clone(),
         text: text.clone(),
@@ -78,6 +78,7 @@ async fn answer_help_request(v: &PageRequest) -> Answer {
         .with_field(Field::text_area("answer", v.translate("ui-answer")).optional())
         .with_button_label(v.translate("help-close-note"))
         .show_until_filled(v)?;
-    let (note_record_seq, answer) = (note.record_seq(), v.param_line("answer"));
+    let note_record_seq = note.record_seq();
+    let answer = v.param_line("answer");
     v.call_and_redirect(CloseHelpRequest { from: note.from, note_record_seq, answer, ..Default::default() }, "/").await
 }

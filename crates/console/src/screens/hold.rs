@@ -56,7 +56,8 @@ async fn list(v: &PageRequest) -> Answer {
 
 async fn show(v: &PageRequest) -> Answer {
     let shown = v.call_cluster(ShowHoldRequest { hold_id: v.param_line("id"), with_coverage: true }).await?;
-    let (hold, items) = (shown.hold.unwrap_or_default(), v.fetch_items_for_cards(&shown.item_ids).await);
+    let hold = shown.hold.unwrap_or_default();
+    let items = v.fetch_items_for_cards(&shown.item_ids).await;
     let coverage = match &hold.coverage {
         Some(found) => coverage_html(v, found).await,
         None => html! {},
@@ -143,7 +144,8 @@ async fn place_hold(v: &PageRequest) -> Answer {
         .with_field(Field::text("document", v.translate("hold-number-of-their-letter")).optional())
         .with_field(Field::reason_text_area(v));
     if item_ids.is_empty() {
-        let (cases, devices) = (super::case::open_case_choices(v).await?, super::device::device_choices(v).await?);
+        let cases = super::case::open_case_choices(v).await?;
+        let devices = super::device::device_choices(v).await?;
         form = form
             .with_introduction(v.translate("hold-scope-help"))
             .with_field(Field::text_with_suggestions("case", v.translate("ui-case"), cases).optional())
@@ -185,8 +187,10 @@ async fn place_hold(v: &PageRequest) -> Answer {
             },
         );
     }
-    let (hold_id, authority, document, reason) =
-        (v.param_line("hold"), v.param_line("authority"), v.param_line("document"), v.param_line("reason"));
+    let hold_id = v.param_line("hold");
+    let authority = v.param_line("authority");
+    let document = v.param_line("document");
+    let reason = v.param_line("reason");
     let request = PlaceHoldRequest { hold_id, authority, document, reason, scope, ..Default::default() };
     v.call_and_redirect(request, &address_by_kind_and_id("hold", &v.param_line("hold"))).await
 }

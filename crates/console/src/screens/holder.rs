@@ -52,7 +52,8 @@ async fn list(v: &PageRequest) -> Answer {
 }
 
 async fn list_copies(v: &PageRequest) -> Answer {
-    let (holder_id, ordered_only) = (v.param_line("holder"), v.param("all").is_empty());
+    let holder_id = v.param_line("holder");
+    let ordered_only = v.param("all").is_empty();
     let (copies, next) = v.fetch_list_page(ListCopiesRequest { holder_id, ordered_only, ..Default::default() }).await?;
     let row = |one: &RegisteredCopy| {
         let digest = hex::encode(&one.blake3);

@@ -27,7 +27,8 @@ const STEP_ROWS: usize = 500;
 const WORDS_MAX: usize = 40;
 
 async fn import_spreadsheet(v: &PageRequest) -> Answer {
-    let (back, title) = (v.path().trim_end_matches("/import"), v.translate("ui-import-spreadsheet"));
+    let back = v.path().trim_end_matches("/import");
+    let title = v.translate("ui-import-spreadsheet");
     let register = match back {
         "/devices" => Register::Devices,
         "/cases" => Register::Cases,

@@ -29,18 +29,18 @@ const ROUTINE_SHOWN_MAX: usize = 3;
 async fn show_inbox(v: &PageRequest) -> Answer {
     let signed = v.call_cluster(ListAssentsRequest { page_size: 5, ..Default::default() });
     let (inbox, signed) = futures::future::try_join(v.call_cluster(ListInboxRequest {}), signed).await?;
-    let (count, to_sign) = (inbox.entries.len(), inbox.entries.iter().filter(|entry| entry.needs_signature).count());
+    let count = inbox.entries.len();
+    let to_sign = inbox.entries.iter().filter(|entry| entry.needs_signature).count();
     v.cache_inbox_count(count);
-    let (count, drafts) = (count + v.finished_transcript_draft_count(), transcript_draft_rows(v).await);
+    let count = count + v.finished_transcript_draft_count();
+    let drafts = transcript_draft_rows(v).await;
     let cut = v.join_words(inbox.cut_lists.iter().map(|list| v.translate_code("inbox.list", &format!("{list} list"))));
     let beside = html! { span.dim {
         @if count > 0 { (t!(v, "inbox-count-in-all", count)) }
         @if to_sign > 0 { (t!(v, "inbox-to-sign-to-sign", to_sign)) }
     } };
-    let (recent, items) = (
-        super::films::recent_recordings_section(v).await?,
-        Box::pin(films::prefetch_item_ids_per_entry(v, &inbox.entries)).await,
-    );
+    let recent = super::films::recent_recordings_section(v).await?;
+    let items = Box::pin(films::prefetch_item_ids_per_entry(v, &inbox.entries)).await;
     let folds = inbox.entries.iter().filter(|entry| is_certificate_or_passkey_check(entry)).count() > ROUTINE_SHOWN_MAX;
     let (routine, tasks): (Vec<_>, Vec<_>) =
         inbox.entries.iter().zip(items).partition(|(entry, _)| folds && is_certificate_or_passkey_check(entry));
@@ -92,7 +92,9 @@ fn deadline_group_name(v: &PageRequest, entry: &InboxEntry) -> &'static str {
 }
 
 fn entry_row_html(v: &PageRequest, entry: &InboxEntry, items: &[Bytes]) -> Markup {
-    let (now, kind, title) = (v.now().0, Kind::from_name(&entry.kind), entry_title(v, entry));
+    let now = v.now().0;
+    let kind = Kind::from_name(&entry.kind);
+    let title = entry_title(v, entry);
     let address = entry_address(entry).filter(|address| v.may_open(address));
     let is_ended_request = kind == Some(Kind::NoteEndedRequest);
     let verb = if entry.needs_signature {
@@ -200,7 +202,8 @@ fn entry_title(v: &PageRequest, entry: &InboxEntry) -> String {
     let subject = if films::subject_item_id(entry).is_some() { "" } else { subject.as_str() };
     // A list goes by the number of its record, which no page shows.
     let subject = if Kind::from_name(kind) == Some(Kind::ReviewList) { "" } else { subject };
-    let (known, step) = (Kind::from_name(kind), pages::inbox_step_text(v.lang, kind));
+    let known = Kind::from_name(kind);
+    let step = pages::inbox_step_text(v.lang, kind);
     if known == Some(Kind::ReadNotice) {
         t!(v, "inbox-step-detail", step, detail = v.translate_code("finding", detail))
     } else if matches!(known, Some(Kind::Help | Kind::ReadAnswer)) {

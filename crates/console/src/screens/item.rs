@@ -161,7 +161,8 @@ async fn add_activity_facts(v: &PageRequest, item: &Item, facts: Facts) -> Facts
     report.items.retain(|one| one.counts);
     report.items.sort_by_key(|one| one.corrected_start_unix_ms);
     let Some(index) = report.items.iter().position(|one| one.item_id == item.item_id) else { return facts };
-    let (one, start) = (report.activity.unwrap_or_default(), report.items[index].corrected_start_unix_ms);
+    let one = report.activity.unwrap_or_default();
+    let start = report.items[index].corrected_start_unix_ms;
     let beside = |by: isize, words: &str| {
         let other = index.checked_add_signed(by).and_then(|index| report.items.get(index));
         html! { @if let Some(other) = other { span.no-print { " · " (parts::link_if_allowed(v, &parts::item_address(&other.item_id), words)) } } }
@@ -314,7 +315,8 @@ fn action_buttons_html(v: &PageRequest, item: &Item) -> Markup {
 
 fn detail_facts(v: &PageRequest, item: &Item) -> Facts {
     let named = |path: &str, name: &str| parts::link_if_allowed(v, &format!("{path}/{}", encode_segment(name)), name);
-    let (start, end) = (item.recorded_start_unix_ms, item.recorded_end_unix_ms);
+    let start = item.recorded_start_unix_ms;
+    let end = item.recorded_end_unix_ms;
     let media = item.media.clone().unwrap_or_default();
     // That nobody said where a time comes from matters to an auditor, and only puzzles a clerk.
     let source = |name: &str| {

@@ -102,14 +102,16 @@ fn passkey_cells(v: &PageRequest, key: &Passkey) -> Vec<Markup> {
 }
 
 async fn invite(v: &PageRequest) -> Answer {
-    let (title, people) = (v.translate("keys-invite-somebody-get-key"), v.people_choices(&[]).await);
+    let title = v.translate("keys-invite-somebody-get-key");
+    let people = v.people_choices(&[]).await;
     Form::new(title, "/keys")
         .with_introduction(v.translate("keys-invite-help"))
         .with_field(Field::dropdown("person", v.translate("ui-person"), people))
         .with_field(Field::hidden("draw", guard::random_token()))
         .with_button_label(v.translate("ui-next"))
         .show_until_filled(v)?;
-    let (person, code) = (v.param("person"), derive_invitation_code(v));
+    let person = v.param("person");
+    let code = derive_invitation_code(v);
     let request = InvitePasskeyRequest { principal_id: person.to_owned(), code: code.clone(), ..Default::default() };
     let record = Signing::new(title, "/keys").require_signature_and_call(v, request).await?.record_seq;
     let enrol = format!("{}/enrol", v.console.site.origin);
@@ -168,7 +170,8 @@ async fn ask_for_key_by_check_code(v: &PageRequest, title: &str, about: &str) ->
         .with_field(Field::text("check", v.translate("keys-check-code-of-key")).with_hint(hint))
         .with_button_label(v.translate("ui-next"))
         .show_until_filled(v)?;
-    let (principal_id, check) = (v.param_line("person"), v.param("check").replace([' ', '-'], "").to_lowercase());
+    let principal_id = v.param_line("person");
+    let check = v.param("check").replace([' ', '-'], "").to_lowercase();
     let mut keys = v.call_cluster(ListPasskeysRequest { principal_id }).await?.passkeys;
     keys.retain(|key| check.len() >= 20 && hex::encode(&key.key_hash).starts_with(&check));
     let [key] = keys.as_slice() else {

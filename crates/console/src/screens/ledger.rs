@@ -65,7 +65,8 @@ async fn show_checkpoint_and_records(v: &PageRequest) -> Answer {
 async fn matching_records_html(v: &PageRequest) -> Result<Markup, Stop> {
     let size = v.call_cluster(ListRecordsRequest { from_seq: u64::MAX, page_size: 1 }).await?.ledger_size;
     let end = <[u8; 8]>::try_from(&v.parse_page_token()?[..]).map_or(size, u64::from_be_bytes).min(size);
-    let (mut rows, mut before) = (Vec::new(), end);
+    let mut rows = Vec::new();
+    let mut before = end;
     while before > 0 && end - before < LOOKED_MAX && rows.len() < PAGE_ROWS {
         let mut stretch = fetch_records_before(v, before).await?;
         while let Some(record) = stretch.pop().filter(|_| rows.len() < PAGE_ROWS) {
@@ -85,7 +86,8 @@ async fn matching_records_html(v: &PageRequest) -> Result<Markup, Stop> {
 
 /// The [`STRIDE`] records before this one, without a hole. A node gives fewer at once where they are large.
 async fn fetch_records_before(v: &PageRequest, before: u64) -> Result<Vec<LedgerRecord>, Stop> {
-    let (mut records, mut from_seq) = (Vec::new(), before.saturating_sub(STRIDE.into()));
+    let mut records = Vec::new();
+    let mut from_seq = before.saturating_sub(STRIDE.into());
     while from_seq < before {
         let page = v.call_cluster(ListRecordsRequest { from_seq, page_size: STRIDE }).await?.records;
         if page.is_empty() || page.iter().zip(from_seq..).any(|(record, seq)| record.seq != seq) {

@@ -25,8 +25,8 @@ async fn log_in(v: &PageRequest) -> Answer {
         return show_login_page(v).await;
     }
     v.lock_notes().back = Some(v.current_address().to_owned());
-    let (token, (key, assertion)) =
-        (derive_login_token(v.cookie(BROWSER), v.param(PAGE)), sign::parse_signature_from_form(v)?);
+    let token = derive_login_token(v.cookie(BROWSER), v.param(PAGE));
+    let (key, assertion) = sign::parse_signature_from_form(v)?;
     Box::pin(v.client.send_passkey_signed(token.open_login_request(), &key, &assertion)).await?;
     v.begin_login(&token);
     Ok(Reply::redirect(v.param("next")))
@@ -34,8 +34,10 @@ async fn log_in(v: &PageRequest) -> Answer {
 
 async fn show_login_page(v: &PageRequest) -> Answer {
     let shown = v.call_cluster(ShowConsolesRequest {}).await?;
-    let (rp_id, provider) = (shown.rp_id, shown.provider.filter(|_| v.console.sso_secret.is_some()));
-    let (browser, page) = (ensure_browser_cookie(v), guard::random_token());
+    let rp_id = shown.rp_id;
+    let provider = shown.provider.filter(|_| v.console.sso_secret.is_some());
+    let browser = ensure_browser_cookie(v);
+    let page = guard::random_token();
     let text = Text::from_assent(v, &derive_login_token(&browser, &page).open_login_request().assent()?);
     let button = html! {
         input type="hidden" name=(PAGE) value=(page);

@@ -50,7 +50,8 @@ async fn list(v: &PageRequest) -> Answer {
 }
 
 async fn write_off(v: &PageRequest) -> Answer {
-    let (mut losses, mut request) = (Vec::new(), ListLossesRequest { page_size: 1000, ..Default::default() });
+    let mut losses = Vec::new();
+    let mut request = ListLossesRequest { page_size: 1000, ..Default::default() };
     while losses.len() < SIGNED_MAX {
         let page = v.call_cluster(request.clone()).await?;
         losses.extend(page.losses.into_iter().filter(|loss| awaits_my_write_off_signature(v, loss)));
@@ -107,7 +108,8 @@ async fn resume_disposal(v: &PageRequest) -> Answer {
         .with_field(Field::reason_text_area(v))
         .with_button_label(v.translate("ui-go-on-to-sign"))
         .show_until_filled(v)?;
-    let (restore_record_seq, reason) = (freeze.restore_record_seq, v.param_line("reason"));
+    let restore_record_seq = freeze.restore_record_seq;
+    let reason = v.param_line("reason");
     let request = ResumeDisposalRequest { restore_record_seq, reason, ..Default::default() };
     Signing::new(title, "/losses")
         .with_context(about())

@@ -44,8 +44,10 @@ routes! {
 const PIECE_BYTES: usize = 256 << 10;
 
 async fn start_export(v: &PageRequest) -> Answer {
-    let (request, folder) = (copy::fetch_request_in_address(v).await?, package_folder_for_request(v)?);
-    let (id, stage) = (&request.request_id, v.console.workshop.package_stage(&folder));
+    let request = copy::fetch_request_in_address(v).await?;
+    let folder = package_folder_for_request(v)?;
+    let id = &request.request_id;
+    let stage = v.console.workshop.package_stage(&folder);
     if matches!(stage, Stage::Running | Stage::Ready(_)) {
         return Ok(Reply::redirect(&subpage_address(v, "files")));
     }
@@ -137,10 +139,12 @@ async fn start_export(v: &PageRequest) -> Answer {
 }
 
 async fn list_files(v: &PageRequest) -> Answer {
-    let (request, folder) = (copy::fetch_request_in_address(v).await?, package_folder_for_request(v)?);
+    let request = copy::fetch_request_in_address(v).await?;
+    let folder = package_folder_for_request(v)?;
     delete_if_grant_ended(v, &request, &folder);
-    let (id, stage, told) =
-        (&request.request_id, v.console.workshop.package_stage(&folder), v.console.workshop.job_progress(&folder));
+    let id = &request.request_id;
+    let stage = v.console.workshop.package_stage(&folder);
+    let told = v.console.workshop.job_progress(&folder);
     let row = |(name, size_bytes): &(String, u64)| {
         let button = html! { a.btn.go href=(with_query(&subpage_address(v, "download"), &[("name", name)])) { (v.translate("ui-download")) } };
         cells![parts::user_text_html(name), parts::format_size(*size_bytes), button]
@@ -185,7 +189,8 @@ async fn serve_progress(v: &PageRequest) -> Answer {
 
 async fn download_file(v: &PageRequest) -> Answer {
     // The cluster is asked each time, so that no file leaves after a logout, the end of the grant, or a change to an item.
-    let (request, folder) = (copy::fetch_request_in_address(v).await?, package_folder_for_request(v)?);
+    let request = copy::fetch_request_in_address(v).await?;
+    let folder = package_folder_for_request(v)?;
     delete_if_grant_ended(v, &request, &folder);
     let previewed = v.call_cluster(PreviewPackageRequest { request_id: request.request_id.clone() }).await;
     if matches!(&previewed, Err(Stop::Failed(error)) if error.is_refused_for(Reason::GrantEnded) || error.is_refused_for(Reason::Disposed))
@@ -205,7 +210,8 @@ async fn download_file(v: &PageRequest) -> Answer {
     if fetch_item_protection_notes(v, &request).await?.iter().any(|limit| !begun.lines().any(|line| line == limit)) {
         return Err(v.invalid_input_error(v.translate("package-item-changed")));
     }
-    let (range, path) = (streaming::parse_range_header(v, size_bytes)?, folder.join(&name));
+    let range = streaming::parse_range_header(v, size_bytes)?;
+    let path = folder.join(&name);
     let open = async {
         let (path, key) = resting::load_path_and_key(&folder, &name)?;
         let mut file = tokio::fs::File::open(&path).await?;
@@ -214,7 +220,8 @@ async fn download_file(v: &PageRequest) -> Answer {
     };
     let (written_at, file, key) =
         open.await.map_err(|error| v.stop_from_failure(&Failure::file_error_mapper("read", &path)(error)))?;
-    let (mut at, is_there) = (range.start, folder.join(format!("{name}.key")));
+    let mut at = range.start;
+    let is_there = folder.join(format!("{name}.key"));
     let decrypted = ReaderStream::with_capacity(file, PIECE_BYTES).map(move |piece| {
         // An order to erase the package also ends its downloads.
         let mut piece = Vec::from(is_there.metadata().and(piece)?);
@@ -279,7 +286,8 @@ async fn file_receiver_receipt(v: &PageRequest) -> Answer {
         )
         .with_field(Field::dropdown("scan", v.translate("package-scan"), pick::paper_choices(v, "").await?))
         .show_until_filled(v)?;
-    let (digest, scan_item_id) = (v.parse_param::<Sha256Digest>("digest")?.into(), v.parse_item_id("scan")?);
+    let digest = v.parse_param::<Sha256Digest>("digest")?.into();
+    let scan_item_id = v.parse_item_id("scan")?;
     let handed_over_unix_ms = v.has_param("handed_over").then(|| v.parse_instant("handed_over")).transpose()?;
     let request = ReceivePackageRequest {
         digest,

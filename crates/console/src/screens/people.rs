@@ -188,7 +188,9 @@ async fn record_departure(v: &PageRequest) -> Answer {
         .with_field(Field::dropdown("to", v.translate("people-successor"), people))
         .with_field(Field::reason_text_area(v))
         .show_until_filled(v)?;
-    let (on_unix_ms, to_principal_id, reason) = (pick::parse_first_day(v)?, v.param_line("to"), v.param_line("reason"));
+    let on_unix_ms = pick::parse_first_day(v)?;
+    let to_principal_id = v.param_line("to");
+    let reason = v.param_line("reason");
     v.call_cluster(request!(LeavePrincipalRequest {
         principal_id: v.param_line("id"),
         on_unix_ms,

@@ -84,15 +84,18 @@ async fn show_player(v: &PageRequest) -> Answer {
         return page.into_answer(html! { .box.refusal role="alert" { p { (v.translate("streaming-ended")) } } });
     };
     seat.keep_views_open_for_duration(v, v.console.timing.scale_duration(SILENCE_MAX));
-    let (Seat { viewing, sitting }, here) = (&seat, seat.address());
-    let (playlist, item_id) = (&sitting.playlist, viewing.items[0].item_id.clone());
+    let Seat { viewing, sitting } = &seat;
+    let here = seat.address();
+    let playlist = &sitting.playlist;
+    let item_id = viewing.items[0].item_id.clone();
     let lead =
         playlist.find_film(&item_id).ok_or_else(|| v.invalid_input_error(v.translate("player-not-in-playlist")))?;
     // The film starts when this page has come, so the calls are made while the file is probed.
     let around = Box::pin(async {
         let (entry, ways) =
             tokio::try_join!(v.call_cluster(ShowItemRequest { item_id }), Ways::fetch_permissions(v, playlist))?;
-        let (item, ways) = (entry.item.unwrap_or_default(), ways.with_open_views(v, sitting));
+        let item = entry.item.unwrap_or_default();
+        let ways = ways.with_open_views(v, sitting);
         playlist::update_progress_from_item(playlist, &item);
         v.cache_hit(parts::described::build_search_hit(
             item.clone(),
@@ -102,7 +105,8 @@ async fn show_player(v: &PageRequest) -> Answer {
         Ok::<_, Stop>((item, ways, verdict))
     });
     let (shown, around) = tokio::join!(Box::pin(check_and_probe_item(v, viewing)), around);
-    let (shown, (item, ways, verdict)) = (shown?, around?);
+    let shown = shown?;
+    let (item, ways, verdict) = around?;
     let probed =
         if let Ok(Shown::Media(probed @ ProbedFile { is_still: false, .. })) = &shown { Some(probed) } else { None };
 

@@ -32,9 +32,11 @@ async fn stream_pictures(v: &PageRequest) -> Answer {
         passes.extend(record_previews_and_issue_passes(v, &items).await?);
     }
     passes.sort_by_cached_key(|pass| !v.console.previews.has_picture(pass.item));
-    let (console, client) = (Arc::clone(&v.console), v.client.clone());
+    let console = Arc::clone(&v.console);
+    let client = v.client.clone();
     let lines = stream::iter(passes).map(move |pass| {
-        let (console, client) = (Arc::clone(&console), client.clone());
+        let console = Arc::clone(&console);
+        let client = client.clone();
         // In a task, a picture gives its turn back even if the browser takes nothing more.
         tokio::spawn(async move {
             let jpeg = console.previews.cached_or_new_jpeg(&client, pass).await;
@@ -76,7 +78,8 @@ async fn allowed_items_by_request(v: &PageRequest) -> Result<BTreeMap<Option<Str
 
 /// Has the cluster record, all at once, those items that this login has not been shown lately.
 async fn record_previews_and_issue_passes(v: &PageRequest, items: &[ItemId]) -> Result<Vec<Pass>, Stop> {
-    let (previews, login) = (&v.console.previews, v.cookie(guard::SESSION));
+    let previews = &v.console.previews;
+    let login = v.cookie(guard::SESSION);
     let item_ids: Vec<_> = items
         .iter()
         .filter(|item| previews.find_pass(login, **item).is_none())

@@ -188,10 +188,12 @@ async fn withdraw(v: &PageRequest) -> Answer {
 /// How a version differs from the one in force, and what it does to stored items.
 async fn version_effects_html(v: &PageRequest, toml: &str) -> Result<Markup, Stop> {
     let profile = parse_profile(v, toml)?;
-    let (name, new) = (profile.name.to_string(), explain::describe_stated_values(&profile));
+    let name = profile.name.to_string();
+    let new = explain::describe_stated_values(&profile);
     let counted = v.call_cluster(PreviewProfileRequest { toml: toml.to_owned() }).await?;
     let known = v.call_cluster(ListProfilesRequest {}).await?.profiles;
-    let (mut old, mut before) = (Vec::new(), String::new());
+    let mut old = Vec::new();
+    let mut before = String::new();
     if known.iter().any(|one| one.name == name) {
         before = v.call_cluster(ShowProfileRequest { name }).await?.toml;
         old = explain::describe_stated_values(&parse_profile(v, &before)?);

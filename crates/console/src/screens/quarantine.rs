@@ -48,7 +48,8 @@ async fn list(v: &PageRequest) -> Answer {
 }
 
 async fn release(v: &PageRequest) -> Answer {
-    let (title, item_id) = (v.translate("quarantine-release-from-quarantine"), v.parse_item_id("item")?);
+    let title = v.translate("quarantine-release-from-quarantine");
+    let item_id = v.parse_item_id("item")?;
     let items = v.fetch_items_for_cards(std::slice::from_ref(&item_id)).await;
     Form::new(title, "/quarantine")
         .with_introduction(parts::item_cards(v, &items))

@@ -230,7 +230,8 @@ async fn withdraw(v: &PageRequest) -> Answer {
 async fn execute(v: &PageRequest) -> Answer {
     let shown = fetch_removal(v).await?;
     let about = html! { (summary_facts(v, &shown)) (item_table_html(v, &shown)) };
-    let (one, title) = (shown.removal.unwrap_or_default(), t!(v, "removal-execute-removal-id", id = v.param("id")));
+    let one = shown.removal.unwrap_or_default();
+    let title = t!(v, "removal-execute-removal-id", id = v.param("id"));
     let form = Form::new(&title, removal_page_address(v)).with_introduction(&about);
     let supervisors = super::disposal::require_supervisors_form(v, form, &one.units).await?;
     let request = ExecuteRemovalRequest { removal_id: v.param_line("id"), supervisors, ..Default::default() };
@@ -249,7 +250,8 @@ async fn record_copy_destroyed(v: &PageRequest) -> Answer {
         .with_field(pick::time_field_preset_to_now(v, "at", v.translate("removal-destroyed-at")))
         .with_field(Field::text_area("note", v.translate("removal-how")))
         .show_until_filled(v)?;
-    let (copy, destroyed_unix_ms) = (v.parse_param("copy")?, v.parse_instant("at")?);
+    let copy = v.parse_param("copy")?;
+    let destroyed_unix_ms = v.parse_instant("at")?;
     let request = DestroyCopyRequest {
         removal_id: v.param_line("id"),
         copy,

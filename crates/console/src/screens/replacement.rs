@@ -30,7 +30,8 @@ pub(super) fn add_replace_buttons<'a>(
 }
 
 async fn replace_person(v: &PageRequest) -> Answer {
-    let (matter_id, person) = (v.param_line("matter"), v.param_line("person"));
+    let matter_id = v.param_line("matter");
+    let person = v.param_line("person");
     let back = format!(
         "/{}/{}",
         if matter_id.starts_with("RMV") { "removals" } else { "disposals" },
@@ -45,7 +46,8 @@ async fn replace_person(v: &PageRequest) -> Answer {
         .with_field(Field::reason_text_area(v))
         .with_button_label(v.translate("ui-go-on-to-sign"))
         .show_until_filled(v)?;
-    let (successor, reason) = (v.param_line("successor"), v.param_line("reason"));
+    let successor = v.param_line("successor");
+    let reason = v.param_line("reason");
     let request = ReplacePersonRequest { matter_id, person, successor, reason, ..Default::default() };
     Signing::new(title, back).submit_and_redirect(v, request).await
 }

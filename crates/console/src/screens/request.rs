@@ -325,7 +325,8 @@ fn action_buttons_html(v: &PageRequest, request: &Request, rule: Option<&ActRule
 }
 
 fn watch_button(v: &PageRequest, request: &Request) -> Markup {
-    let (scope, words) = (Scope::Request(request.request_id.clone()), v.translate("player-watch-all"));
+    let scope = Scope::Request(request.request_id.clone());
+    let words = v.translate("player-watch-all");
     let watch = player::watch(v, &scope, &[], words);
     html! { .buttons { (parts::custom_button_if_allowed(v, &scope.review_address(&[]), words, watch)) } }
 }

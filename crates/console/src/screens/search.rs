@@ -41,7 +41,9 @@ async fn show_search(v: &PageRequest) -> Answer {
     if v.has_param("format") {
         return download_results(v, request).await;
     }
-    let (from, to, now) = (request.from_unix_ms, request.to_unix_ms, v.now().0);
+    let from = request.from_unix_ms;
+    let to = request.to_unix_ms;
+    let now = v.now().0;
     let around = to.filter(|to| *to > now || now - to >= i64::from(BAR_DAYS - 1) * DAY_MS).map(|to| to - 1);
     let last_day_unix_ms = if v.has_param("bars") { Some(v.parse_instant("bars")?) } else { around };
     let matching = ["q", "mark"].into_iter().chain(FURTHER).any(|name| v.has_param(name)).then(|| request.clone());
@@ -162,7 +164,8 @@ fn day_bars_html(v: &PageRequest, counted: &CountItemsResponse, is_chosen: &dyn 
                 @if later.saturating_sub(last.day_unix_ms) >= DAY_MS { a href=(v.address_with_param("bars", &time::format_date(later))) { (v.translate("search-later")) } }
             }
             ol { @for day in days {
-                @let (date, height) = (time::format_date(day.day_unix_ms), day.items.saturating_mul(BAR_HEIGHT).div_ceil(most));
+                @let date = time::format_date(day.day_unix_ms);
+                @let height = day.items.saturating_mul(BAR_HEIGHT).div_ceil(most);
                 @let words = t!(v, "search-date-items", date, items = parts::format_count(day.items));
                 @let only = with_query("/items", &[&kept[..], &[("from", date.as_str()), ("to", date.as_str())]].concat());
                 li { a.chosen[is_chosen(day.day_unix_ms)] href=(only) title=(words) {

@@ -67,7 +67,8 @@ async fn redirect_to_provider(v: &PageRequest) -> Answer {
     if !v.cookie(guard::SESSION).is_empty() {
         v.end_login().await;
     }
-    let (browser, page) = (login::ensure_browser_cookie(v), guard::random_token());
+    let browser = login::ensure_browser_cookie(v);
+    let page = guard::random_token();
     let digest = login::derive_login_token(&browser, &page).digest();
     // Otherwise the next person at this computer would come back as the last one.
     let was_used = [guard::AGAIN, guard::SESSION].iter().any(|name| !v.cookie(name).is_empty());
@@ -85,7 +86,8 @@ async fn redirect_to_provider(v: &PageRequest) -> Answer {
 /// A code that another browser asked for fits neither this one's verifier nor its nonce.
 async fn redeem_code_and_log_in(v: &PageRequest) -> Answer {
     let provider = Reached::discover_provider(v).await?;
-    let (browser, page) = (login::ensure_browser_cookie(v), v.param("state"));
+    let browser = login::ensure_browser_cookie(v);
+    let page = v.param("state");
     // The provider has a session in this browser now, whatever becomes of the login.
     v.set_cookie(guard::AGAIN, "yes");
     if provider.found.logout_address(&provider.terms.client_id).is_some() {
@@ -126,8 +128,8 @@ impl<'a> Reached<'a> {
         let Some((terms, secret)) = shown.provider.zip(v.console.sso_secret.as_deref()) else {
             return Err(v.invalid_input_error(v.translate("login-no-sign-on")));
         };
-        let (found, redirect) =
-            (Discovery::fetch_and_validate(&terms.issuer).await?, format!("{}{}", v.console.site.origin, v.path()));
+        let found = Discovery::fetch_and_validate(&terms.issuer).await?;
+        let redirect = format!("{}{}", v.console.site.origin, v.path());
         Ok(Self { terms, found, secret, redirect, idle_minutes: shown.idle_minutes })
     }
 

@@ -63,7 +63,8 @@ fn decisions_table(v: &PageRequest, assents: &[SignedAssent]) -> Table {
                 parts::secondary_button(v, &format!("/signed/{}/disown", one.record_seq), v.translate("signed-dispute"))
             }
         };
-        let (when, record) = (time::short_time_html(v, one.at_unix_ms), parts::ledger_record_link(v, one.record_seq));
+        let when = time::short_time_html(v, one.at_unix_ms);
+        let record = parts::ledger_record_link(v, one.record_seq);
         cells![
             when,
             parts::user_text_html(&one.principal_id),

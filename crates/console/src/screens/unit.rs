@@ -145,7 +145,8 @@ async fn appoint_custodian(v: &PageRequest) -> Answer {
                 .with_hint(v.translate("unit-stand-in-help")),
         )
         .show_until_filled(v)?;
-    let (from_unix_ms, until_unix_ms) = (pick::parse_first_day(v)?, pick::parse_optional_day_end(v, "until")?);
+    let from_unix_ms = pick::parse_first_day(v)?;
+    let until_unix_ms = pick::parse_optional_day_end(v, "until")?;
     let request = request!(NameKeeperRequest {
         unit_id: v.param_line("id"),
         principal_id: v.param_line("person"),

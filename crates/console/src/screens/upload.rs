@@ -195,7 +195,8 @@ fn progress_table_html(v: &PageRequest) -> Markup {
 /// Opens the upload of a file, or finds it again.
 async fn open_upload(v: &PageRequest) -> Answer {
     refuse_sealed_camera(v).await?;
-    let (file_name, mut read) = (v.param_line("name"), facts::description_from_form(v)?);
+    let file_name = v.param_line("name");
+    let mut read = facts::description_from_form(v)?;
     if v.param("device") == DeviceId::DESK {
         (read.media_type, read.facts) = (MediaType::Document.name().to_owned(), None);
     }
@@ -209,7 +210,8 @@ async fn open_upload(v: &PageRequest) -> Answer {
     let original = if v.has_param("from") { derived_file_description(v, original).await? } else { original };
     let mut asked =
         OpenUploadRequest { original: Some(original), size_bytes: Some(v.parse_param("size")?), ..Default::default() };
-    let (sha256, round) = (v.parse_param::<Sha256Digest>("sha256")?, v.parse_param::<u8>("round")?);
+    let sha256 = v.parse_param::<Sha256Digest>("sha256")?;
+    let round = v.parse_param::<u8>("round")?;
     asked.idempotency_key =
         hex::encode(Sha256::digest([&sha256.as_bytes()[..], &[round], &asked.encode_to_vec()].concat()));
     match v.call_cluster(asked).await {
@@ -270,7 +272,8 @@ async fn keep_login_alive(_: &PageRequest) -> Answer {
 }
 
 async fn relay_file_bytes(v: &PageRequest) -> Answer {
-    let (item, rest) = (v.parse_param("item")?, v.parse_param("offset")?..v.parse_param("size")?);
+    let item = v.parse_param("item")?;
+    let rest = v.parse_param("offset")?..v.parse_param("size")?;
     let mut pieces = v.take_body().into_data_stream().scan((), |(), piece| ready(piece.ok())).boxed();
     if Box::pin(v.client.relay_upload(item, rest, &mut pieces)).await? {
         return urlencoded_answer(&[]);
@@ -282,7 +285,8 @@ async fn relay_file_bytes(v: &PageRequest) -> Answer {
 async fn seal_verify_and_label(v: &PageRequest) -> Answer {
     // The camera may have been sealed while its file was on the way.
     refuse_sealed_camera(v).await?;
-    let (size_bytes, sha256) = (v.parse_param("size")?, v.parse_param::<Sha256Digest>("sha256")?);
+    let size_bytes = v.parse_param("size")?;
+    let sha256 = v.parse_param::<Sha256Digest>("sha256")?;
     // All files of a page have one form key. Sealing twice does no harm, so the client draws the key.
     let asked =
         SealRequest { item_id: v.parse_item_id("item")?, size_bytes, sha256: sha256.into(), ..Default::default() };

@@ -68,7 +68,8 @@ async fn list(v: &PageRequest) -> Answer {
 }
 
 async fn assign_to_viewer(v: &PageRequest) -> Answer {
-    let (item_ids, title) = (v.parse_item_ids()?, v.translate("ui-give-for-review"));
+    let item_ids = v.parse_item_ids()?;
+    let title = v.translate("ui-give-for-review");
     let items = pick::require_picked_items(v, title).await?;
     let viewers = pick::allowed_people_choices(v, &[Role::Legal, Role::Head, Role::Inspector], "").await?;
     Form::new(title, "/lists")
@@ -80,8 +81,9 @@ async fn assign_to_viewer(v: &PageRequest) -> Answer {
                 .with_initial_value(time::format_date(v.now().plus_ms(7 * time::DAY_MS).0)),
         )
         .show_until_filled(v)?;
-    let (viewer, document, until_unix_ms) =
-        (v.param_line("viewer"), v.param_line("document"), v.parse_day_end("until")?);
+    let viewer = v.param_line("viewer");
+    let document = v.param_line("document");
+    let until_unix_ms = v.parse_day_end("until")?;
     v.call_and_redirect(
         GiveViewListRequest { viewer, item_ids, document, until_unix_ms, ..Default::default() },
         "/lists",
@@ -91,7 +93,8 @@ async fn assign_to_viewer(v: &PageRequest) -> Answer {
 
 async fn close(v: &PageRequest) -> Answer {
     let result = Field::text_area("result", v.translate("view-list-what-came-of-it"));
-    let (viewer, list_record_seq) = (v.param_line("viewer"), v.parse_param("record")?);
+    let viewer = v.param_line("viewer");
+    let list_record_seq = v.parse_param("record")?;
     let lists = v.call_cluster(ListViewListsRequest { viewer: viewer.clone(), ..Default::default() }).await?.lists;
     let list = lists.into_iter().find(|list| list.record_seq == list_record_seq).unwrap_or_default();
     let facts = parts::Facts::new()

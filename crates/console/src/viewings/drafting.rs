@@ -58,11 +58,16 @@ impl Drafting {
         for_sound: Scratch,
     ) -> Result<Self, Failure> {
         let place = PLACES.try_acquire().map_err(|_| Failure::failed(msg!("console-busy-drafting")))?;
-        let (order, job, outcome) = (Arc::new(order), Job::new(lang), Arc::new(OnceLock::new()));
-        let (asked, told, answer) = (Arc::clone(&order), job.clone(), Arc::clone(&outcome));
+        let order = Arc::new(order);
+        let job = Job::new(lang);
+        let outcome = Arc::new(OnceLock::new());
+        let asked = Arc::clone(&order);
+        let told = job.clone();
+        let answer = Arc::clone(&outcome);
         let draft = async move {
             let Order { client, session, granted, original, choice, start, end, .. } = &*asked;
-            let (source, unheard) = (SessionItem { client, session: *session, granted }, Job::new(lang));
+            let source = SessionItem { client, session: *session, granted };
+            let unheard = Job::new(lang);
             let film = source.download_film(&unheard, (original, *choice), for_original.path()).await?;
             let speech = film.extract_speech(*start, *end, for_sound.path()).await?;
             drop((film, for_original, turn));

@@ -71,12 +71,13 @@ pub(super) fn encrypt_and_delete_plaintext(folder: &Path) -> io::Result<()> {
         return Ok(());
     }
     let is_finished = !OutgoingFolder::has_interrupted_run(folder);
-    let (changed_at, mut entries) =
-        (lock.metadata()?.modified()?, fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?);
+    let changed_at = lock.metadata()?.modified()?;
+    let mut entries = fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?;
     // The bags go first, which makes the room for encrypting.
     entries.sort_by_key(|entry| !entry.path().is_dir());
     for entry in entries {
-        let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
+        let path = entry.path();
+        let name = entry.file_name().to_string_lossy().into_owned();
         let beside = |ending: &str| folder.join(format!("{name}.{ending}"));
         if entry.file_type()?.is_dir() {
             fs::remove_dir_all(path)?;

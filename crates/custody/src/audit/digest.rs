@@ -85,7 +85,8 @@ pub fn read_digest_row(rows: &(impl Rows + ?Sized)) -> Result<Option<DigestRow>,
 
 /// The sum over all rows, from the rows themselves: what the kept one is compared with.
 pub fn recompute_sum_from_all_rows(rows: &(impl Rows + ?Sized)) -> Result<RowHashSum, RowError> {
-    let (mut sum, mut after) = (RowHashSum::default(), Vec::new());
+    let mut sum = RowHashSum::default();
+    let mut after = Vec::new();
     loop {
         let page = retained::read_page(rows, &after, PAGE_ROWS)?;
         let Some((last, _)) = page.last() else { return Ok(sum) };

@@ -46,7 +46,8 @@ pub fn count_equipment_by_unit(
     for unit in all_rows(&UNITS, rows)?.into_iter().filter(|unit| unit.ended.is_none() && asked(&unit.id)) {
         for ratio in profile_of_unit(rows, &unit.id)?.equipment {
             let of_kinds = ratio.kinds.iter().filter_map(|kind| devices.get(&(unit.id.clone(), *kind)));
-            let (devices, officers) = (of_kinds.sum(), officers.get(&unit.id).copied().unwrap_or_default());
+            let devices = of_kinds.sum();
+            let officers = officers.get(&unit.id).copied().unwrap_or_default();
             told.push(EquipmentProvision { unit: unit.id.clone(), ratio, devices, officers });
         }
     }

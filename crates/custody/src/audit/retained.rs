@@ -390,7 +390,8 @@ pub fn describe_key(stored: &[u8]) -> String {
     let Some((table, key)) = stored.split_first() else { return String::new() };
     let table = TableId(*table);
     let item = |bytes: &[u8]| ItemId::try_from(bytes).map_or_else(|_| printable_key(bytes), |item| item.to_string());
-    let (first, last) = (key.split_at_checked(16), key.len().checked_sub(16).and_then(|at| key.split_at_checked(at)));
+    let first = key.split_at_checked(16);
+    let last = key.len().checked_sub(16).and_then(|at| key.split_at_checked(at));
     let told = match (first, last) {
         (Some((head, rest)), _) if table == ITEMS_BY_PAPER.id => format!("{} {}", item(head), item(rest)),
         (Some((head, rest)), _)

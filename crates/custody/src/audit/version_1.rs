@@ -105,7 +105,8 @@ mod tests {
 
     #[test]
     fn a_digest_may_leave_attached_items_out_only_before_a_migration() {
-        let (item, activity) = (ItemId::new([1; 16]), "A1".parse::<ActivityId>().expect("a name"));
+        let item = ItemId::new([1; 16]);
+        let activity = "A1".parse::<ActivityId>().expect("a name");
         let attach = record_with_facts(
             Act::ActivityAttach,
             vec![item],
@@ -118,7 +119,8 @@ mod tests {
         let mut sum = RowHashSum::default();
         let without = digest(&sum);
         sum.apply_row_change(ACTIVITIES_BY_ITEM.id, &(item, &activity).to_bytes(), None, Some(&encode(&activity)));
-        let (with, migration) = (digest(&sum), build_migration_record(NodeId(1), NOW, 7));
+        let with = digest(&sum);
+        let migration = build_migration_record(NodeId(1), NOW, 7);
 
         assert_eq!(replay_and_check_digests(&[&attach, &without, &without, &migration, &with]), (true, None));
         assert_eq!(replay_and_check_digests(&[&attach, &with]), (true, None));

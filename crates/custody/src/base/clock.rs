@@ -383,7 +383,8 @@ mod tests {
 
     #[test]
     fn a_term_that_began_under_clocks_set_ahead_ends_when_they_are_right_again() {
-        let (day, now) = (24 * 60 * MINUTE, UnixMillis(START));
+        let day = 24 * 60 * MINUTE;
+        let now = UnixMillis(START);
         for (end_ms, over) in [(-1, true), (0, true), (1, false), (day, false), (2 * day, false), (2 * day + 1, true)] {
             assert_eq!(is_term_over(now.plus_ms(end_ms), day, now), over, "{end_ms}");
         }
@@ -401,7 +402,8 @@ mod tests {
     #[test]
     fn old_readings_shown_again_do_not_count_twice() {
         let at = |minutes: i64| {
-            let (passed, wall) = (minutes * MINUTE, START + minutes * MINUTE);
+            let passed = minutes * MINUTE;
+            let wall = START + minutes * MINUTE;
             (1..=3).map(|node| clock_reading(node, 1, passed, wall)).collect::<Vec<_>>()
         };
         let mut rows = rows_with_started_clock();
@@ -418,7 +420,8 @@ mod tests {
     fn c2_a_leader_that_keeps_ticks_and_readings_back_gains_no_time_by_it() {
         let mut rows = rows_with_started_clock();
         let of = |minutes: i64, tick| {
-            let (passed, wall) = (minutes * MINUTE, START + minutes * MINUTE);
+            let passed = minutes * MINUTE;
+            let wall = START + minutes * MINUTE;
             readings_with_tick(tick, &(1..=3).map(|node| clock_reading(node, 1, passed, wall)).collect::<Vec<_>>())
         };
         // No tick for a thousand minutes, in which it seals what it likes.

@@ -90,7 +90,8 @@ pub(super) fn refuse_omitted_derived_items(rows: &dyn Rows, named: &[ItemId], or
     }
     for (twin, _) in twins::item_and_identical_copies(rows, original)? {
         if !named.contains(&twin) {
-            let (message, remedy) = (msg!("removal-twin-omitted", twin, item = original), msg!("hint-include-twin"));
+            let message = msg!("removal-twin-omitted", twin, item = original);
+            let remedy = msg!("hint-include-twin");
             refuse!(WrongState, Rule::B10, message, remedy);
         }
     }

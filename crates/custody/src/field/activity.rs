@@ -229,7 +229,8 @@ fn item_span_and_unpaused_parts(
     let start = times.corrected_time(item.description.recorded_start);
     // The device's clock was set back while it recorded: the length is unknown, so only the start counts.
     let end = times.corrected_time(item.description.recorded_end).max(start);
-    let (whole, about) = (RecordedSpan { item: id, start, end }, &item.description);
+    let whole = RecordedSpan { item: id, start, end };
+    let about = &item.description;
     Ok(Some((whole, if about.is_video_or_audio() { whole.without_pauses(about.pauses()) } else { Vec::new() })))
 }
 

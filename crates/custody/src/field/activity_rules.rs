@@ -216,7 +216,9 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectActivity) ->
         long_term::raise_trigger_questions(decision, &row.unit, (Some(row.id.clone()), None), &[matter], &profile)?;
     }
     let seq = decision.append_record(Act::ActivityCorrect, rule, Vec::new(), facts);
-    let (field, reason, at) = (command.to.name().to_owned(), command.reason.clone(), decision.wall);
+    let field = command.to.name().to_owned();
+    let reason = command.reason.clone();
+    let at = decision.wall;
     row.corrections.push(Correction { field, before, after, reason, by: who.id, at, seq });
     ACTIVITIES.write(decision.rows, &command.activity, &row);
     Ok(seq)
@@ -259,7 +261,8 @@ pub(crate) fn attach_or_detach_item(decision: &mut Decision<'_>, command: &Attac
             if decision.rules.moves_item_questions_to_activity() {
                 long_term::move_questions_to_activity(decision.rows, command.item, &row.id)?;
             }
-            let (by, at) = (Some(who.id), decision.wall);
+            let by = Some(who.id);
+            let at = decision.wall;
             ActivityAttachmentRow { phase: command.phase, angle: command.angle.clone(), by, at, seq, detached: None }
         }
     };

@@ -33,7 +33,8 @@ pub struct MoveDevice {
 
 /// The custodian gives the device away, and the head of its new unit is told.
 pub(crate) fn give_device_to_unit(decision: &mut Decision<'_>, command: &MoveDevice) -> Result<RecordSeq, Stop> {
-    let (custodian, MoveDevice { device: id, to, reason, since }) = (decision.authorize(Act::DeviceMove)?, command);
+    let custodian = decision.authorize(Act::DeviceMove)?;
+    let MoveDevice { device: id, to, reason, since } = command;
     check_reason(reason)?;
     let (device, mut row) = device::read_if_in_callers_unit(decision, &custodian, id)?;
     let rows = &*decision.rows;

@@ -46,7 +46,8 @@ pub(crate) fn set_activity_trigger(decision: &mut Decision<'_>, command: &Trigge
     let row = activity::read_if_in_callers_unit(decision, &who, &command.activity)?;
     let profile = profile_of_unit(decision.rows, &row.unit)?;
     let rule = keeping::check_trigger_and_find_rule(&profile, &command.code, &command.basis)?;
-    let (code, basis) = (command.code.clone(), command.basis.clone());
+    let code = command.code.clone();
+    let basis = command.basis.clone();
     let trigger = TriggerRow { code, basis, by: who.id, seq: decision.next_seq(), corrected: None };
     let mut facts = activity::activity_facts(&row.id, &row.unit);
     facts.extend(keeping::trigger_facts(&trigger));
@@ -112,7 +113,8 @@ pub(crate) fn raise_trigger_questions(
     if question.triggers.is_empty() {
         return Ok(());
     }
-    let (activity, item) = (question.activity.clone(), question.item);
+    let activity = question.activity.clone();
+    let item = question.item;
     let (unit, seq) = notice_list::add_trigger_question(decision, unit, question)?;
     match (activity, item) {
         (Some(activity), _) => PROMPTS_OF_ACTIVITY.write(decision.rows, &(activity, seq), &unit),

@@ -97,7 +97,8 @@ pub(crate) fn add_notice(
     activity: Option<&ActivityId>,
     device: Option<&DeviceId>,
 ) -> Result<(), Stop> {
-    let (activity, device) = (activity.cloned(), device.cloned());
+    let activity = activity.cloned();
+    let device = device.cloned();
     let row = NoticeRow { activity, device, ..new_notice_row(decision, unit, finding)? };
     NOTICES.write(decision.rows, &(row.unit.clone(), newest_first_key(row.seq.0)), &row);
     Ok(())
@@ -121,7 +122,8 @@ pub(crate) fn add_item_notice(
     (item, about): (ItemId, &Description),
     finding: &str,
 ) -> Result<(), Stop> {
-    let (item, device) = (Some(item), Some(about.device.clone()));
+    let item = Some(item);
+    let device = Some(about.device.clone());
     let row = NoticeRow { item, device, ..new_notice_row(decision, &about.unit, finding)? };
     NOTICES.write(decision.rows, &(row.unit.clone(), newest_first_key(row.seq.0)), &row);
     Ok(())
@@ -134,7 +136,9 @@ pub(crate) fn add_case_binding_notice(
     finding: &str,
     (activity, item, case): (&ActivityId, ItemId, &CaseId),
 ) -> Result<(), Stop> {
-    let (activity, item, case) = (Some(activity.clone()), Some(item), Some(case.clone()));
+    let activity = Some(activity.clone());
+    let item = Some(item);
+    let case = Some(case.clone());
     let row = NoticeRow { activity, item, case, ..new_notice_row(decision, unit, finding)? };
     NOTICES.write(decision.rows, &(row.unit.clone(), newest_first_key(row.seq.0)), &row);
     Ok(())

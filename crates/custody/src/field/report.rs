@@ -118,11 +118,12 @@ pub fn build_report(
     let rules = deadline::from_profile(&in_force::shared_profile_of_unit(rows, &activity.unit)?.profile);
     let (interruptions, exemptions) = interruption::read_interruptions_and_exemptions(rows, activity)?;
     let attached = activity::read_attached_items(rows, activity)?;
-    let (recordings, timed) = (attached.recordings, attached.timed);
+    let recordings = attached.recordings;
+    let timed = attached.timed;
     // The end of a log says nothing of the activity.
     let recorded = timed.iter().map(|film| film.end).chain(recordings.iter().map(|any| any.start)).max();
-    let (ingest_due, label_due) =
-        (deadline::ingest_deadline(&rules, activity, recorded), deadline::label_deadline(&rules, activity, recorded));
+    let ingest_due = deadline::ingest_deadline(&rules, activity, recorded);
+    let label_due = deadline::label_deadline(&rules, activity, recorded);
     let due = (ingest_due.as_ref(), label_due.as_ref());
     let counts: BTreeSet<ItemId> = recordings.iter().map(|recording| recording.item).collect();
     let mut items = Vec::new();
@@ -185,7 +186,8 @@ fn spans_of_uncertain_films(items: &[ItemReport]) -> Vec<PossibleSpan> {
     };
     let start_of = |film: &ItemReport| film.times.corrected_time(film.item.description.recorded_start);
     let span_of = |film: &ItemReport| {
-        let (about, start) = (&film.item.description, start_of(film));
+        let about = &film.item.description;
+        let start = start_of(film);
         if film.times.undated_at.is_some() || start < DEVICE_TIME_MIN {
             return Some(PossibleSpan::Anywhere { length_ms: about.length_ms() });
         }

@@ -47,7 +47,8 @@ pub fn holder_states_for_order(rows: &dyn Rows, order: RecordSeq) -> Result<Vec<
 /// Facts about holders for the record that closes an execution. A station of these units that registers no copies may
 /// have any.
 pub(crate) fn holder_facts(decision: &Decision<'_>, order: RecordSeq, units: &[UnitId]) -> Result<Facts, Stop> {
-    let (rows, mut told) = (&*decision.rows, BTreeMap::<Fact, Vec<String>>::new());
+    let rows = &*decision.rows;
+    let mut told = BTreeMap::<Fact, Vec<String>>::new();
     if !decision.rules.tracks_item_status_and_holder_copies() {
         return Ok(BTreeMap::new());
     }

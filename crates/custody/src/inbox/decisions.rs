@@ -61,11 +61,13 @@ use strongroom_types::{msg, rows::Key};
 /// the grants that were used. The soonest ends come first. A new request ends last, so if those take half of what the
 /// list may read, the rest goes to the newest.
 pub(super) fn add_entries_for_all_requests(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    let (mut seen, open) = (BTreeSet::new(), pending::open_request_ids(desk.rows)?);
+    let mut seen = BTreeSet::new();
+    let open = pending::open_request_ids(desk.rows)?;
     if open.as_ref().is_some_and(BTreeSet::is_empty) {
         return Ok(());
     }
-    let (is_indexed, mut is_long) = (pending::is_table_indexed(desk.rows, request::REQUESTS.id)?, false);
+    let is_indexed = pending::is_table_indexed(desk.rows, request::REQUESTS.id)?;
+    let mut is_long = false;
     desk.walk_raw_rows(REQUESTS_DUE.id, Vec::new(), &mut |desk, key, _| {
         let (_, id) = request::parse_due_key(key)?;
         let is_open = match &open {
@@ -107,7 +109,8 @@ pub(super) fn add_entries_for_request(desk: &mut Desk<'_>, row: &RequestRow) -> 
     if !is_open {
         return Ok(());
     }
-    let (request, rule) = (row.id, request::act_rule_of_request(desk.rows, row)?);
+    let request = row.id;
+    let rule = request::act_rule_of_request(desk.rows, row)?;
     let entry = |kind, due, roles| Entry {
         text: row.fields.get("reason").cloned().unwrap_or_default(),
         detail: row.act.name().to_owned(),
@@ -132,8 +135,8 @@ pub(super) fn add_entries_for_request(desk: &mut Desk<'_>, row: &RequestRow) -> 
     }
     let standing = request::status_at(row, &rule, desk.now);
     if standing == RequestStatus::Pending {
-        let (due, open) =
-            (request::decision_deadline(row, &rule), rule.approvers.roles_still_needed(&request::approved_roles(row)));
+        let due = request::decision_deadline(row, &rule);
+        let open = rule.approvers.roles_still_needed(&request::approved_roles(row));
         desk.add_entry_by_dry_run(entry(Kind::ApproveRequest, due, open), ApproveRequest { request }.into())?;
         if let Some(paper) = &row.paper {
             desk.add_entry_by_dry_run(
@@ -240,8 +243,8 @@ pub(super) fn add_camera_correction_entries(desk: &mut Desk<'_>) -> Result<(), S
             return Ok(());
         }
         let entry = Entry::new(Kind::CorrectCamera, &item).with_initiator(&first.by, first.at, first.seq);
-        let (due, roles) =
-            (Some(first.at.plus_ms(limits::SECOND_STEP_MS)), offices_yet_to_decide(Act::ItemCorrectCamera, first.role));
+        let due = Some(first.at.plus_ms(limits::SECOND_STEP_MS));
+        let roles = offices_yet_to_decide(Act::ItemCorrectCamera, first.role);
         let entry = Entry { text: device.to_string(), due, roles, ..entry };
         desk.add_entry_by_dry_run(entry, CorrectCamera { device, items: vec![item], reason: TYPED.to_owned() }.into())
     })
@@ -249,7 +252,8 @@ pub(super) fn add_camera_correction_entries(desk: &mut Desk<'_>) -> Result<(), S
 
 /// One entry for each first signature, with those of its items that are still misfiled.
 pub(super) fn add_refiling_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    let (owners, mut waiting) = (OwningUnitFinder::default(), BTreeMap::new());
+    let owners = OwningUnitFinder::default();
+    let mut waiting = BTreeMap::new();
     desk.for_each_row(&refiling::BEGUN.table, &refiling::BEGUN.number, |desk, _, (id, to, first)| {
         if two_person::is_first_signature_valid(desk.rows, &first, desk.now)?
             && let Some(item) = ITEMS.read(desk.rows, &id)?.filter(|item| desk.who.covers_unit(&item.description.unit))
@@ -262,8 +266,8 @@ pub(super) fn add_refiling_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     })?;
     for (id, to, first, items) in waiting.into_values().take(limits::INBOX_ENTRIES_MAX) {
         let entry = Entry::new(Kind::RefileItems, &to).with_initiator(&first.by, first.at, first.seq);
-        let (due, roles) =
-            (Some(first.at.plus_ms(limits::SECOND_STEP_MS)), offices_yet_to_decide(Act::RefilingSign, first.role));
+        let due = Some(first.at.plus_ms(limits::SECOND_STEP_MS));
+        let roles = offices_yet_to_decide(Act::RefilingSign, first.role);
         let step = RefileItems { to, items: vec![id], reason: TYPED.to_owned() };
         desk.add_entry_by_dry_run(Entry { items, due, roles, ..entry }, step.into())?;
     }
@@ -272,7 +276,8 @@ pub(super) fn add_refiling_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
 
 pub(super) fn add_disposal_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     desk.for_each_open_row(&DISPOSALS, (None, &()), |desk, _, row| {
-        let (batch, (supervisors, disks, replicas)) = (row.id, Default::default());
+        let batch = row.id;
+        let (supervisors, disks, replicas) = Default::default();
         let (kind, roles, step) = match row.state {
             BatchState::Proposed => (Kind::ApproveDisposal, vec![Role::Legal], ApproveDisposal { batch }.into()),
             BatchState::LegalApproved => (Kind::ApproveDisposal, vec![Role::Head], ApproveDisposal { batch }.into()),
@@ -291,7 +296,8 @@ pub(super) fn add_disposal_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
 
 pub(super) fn add_removal_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     desk.for_each_row(&REMOVALS, &(), |desk, _, row| {
-        let (removal, (supervisors, disks, replicas, copies)) = (row.id, Default::default());
+        let removal = row.id;
+        let (supervisors, disks, replicas, copies) = Default::default();
         let step = |step| Command::from(StepRemoval { removal, step });
         let (kind, roles, step) = match row.state {
             RemovalState::Proposed => (Kind::ApproveRemoval, vec![Role::Secrecy], step(RemovalStep::Approve)),

@@ -21,7 +21,8 @@ pub(super) fn add_disc_burning_entries(desk: &mut Desk<'_>) -> Result<(), Stop> 
     if !desk.has_role(Role::Custodian) {
         return Ok(());
     }
-    let (rows, t) = (desk.rows, clock::read(desk.rows)?.t);
+    let rows = desk.rows;
+    let t = clock::read(desk.rows)?.t;
     let standing =
         |all: Vec<TriggerRow>| keeping::triggers_in_force(rows, &all, t).map(|set| set.first().copied().cloned());
     let mut seen = BTreeSet::new();
@@ -55,7 +56,8 @@ fn add_disc_entry_for_item(desk: &mut Desk<'_>, id: ItemId, set: &TriggerRow) ->
         within => within?,
     }
     let entry = Entry { from: Some(set.by.clone()), seq: Some(set.seq), ..Entry::new(Kind::BurnDisc, &id) };
-    let (rule, roles) = (long_term.source.rule.clone(), vec![Role::Custodian]);
+    let rule = long_term.source.rule.clone();
+    let roles = vec![Role::Custodian];
     desk.add_entry(Entry { item: Some(id), items: 1, rule, roles, ..entry }, Act::ItemLabel);
     Ok(())
 }

@@ -43,7 +43,8 @@ pub(super) fn add_undocked_cameras_entry(desk: &mut Desk<'_>) -> Result<(), Stop
     if served.is_empty() {
         return Ok(());
     }
-    let (is_told_of_all, mut found) = (desk.has_role(Role::Custodian) || desk.has_role(Role::UnitHead), Vec::new());
+    let is_told_of_all = desk.has_role(Role::Custodian) || desk.has_role(Role::UnitHead);
+    let mut found = Vec::new();
     desk.for_each_row(&DEVICES, &(), |desk, _, camera| {
         if desk.who.covers_unit(&camera.unit)
             && let Some((holder, since)) = station::holder_if_docking_overdue(desk.rows, &camera, &served, desk.now)?
@@ -86,7 +87,8 @@ fn camera_dark_or_silent_since(
     camera: &DeviceRow,
     now: UnixMillis,
 ) -> Result<Option<UnixMillis>, RowError> {
-    let (mut common, mut count) = (None::<Vec<&str>>, 0);
+    let mut common = None::<Vec<&str>>;
+    let mut count = 0;
     for (_, listed) in ITEMS_BY_DEVICE.scan(rows, &(&camera.id, &camera.unit), None, ITEMS_BACK_MAX)? {
         let Some(item) = ITEMS.read(rows, &listed.item)? else { continue };
         if now.ms_since(item.sealed_at) > BLANKS_SHOWN_MS {

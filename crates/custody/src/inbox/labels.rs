@@ -44,7 +44,8 @@ pub(super) fn add_missing_label_entries(desk: &mut Desk<'_>) -> Result<(), Stop>
 
 fn add_label_entry(desk: &mut Desk<'_>, role: Role, month: &str, items: u64, dues: &[UnixMillis]) {
     if items > 0 {
-        let (due, roles) = (dues.iter().copied().min(), vec![role]);
+        let due = dues.iter().copied().min();
+        let roles = vec![role];
         desk.add_entry(Entry { items, due, roles, ..Entry::new(Kind::LabelItems, &month) }, Act::ItemLabel);
     }
 }
@@ -59,7 +60,8 @@ fn find_unlabelled_deadlines(desk: &mut Desk<'_>, role: Role) -> Result<(u64, De
     let found = search::find_items(desk.rows, desk.who, &query, page)?;
     desk.is_cut |= found.next.is_some();
     let mut left: BTreeSet<ItemId> = found.hits.iter().map(|hit| hit.card.item).collect();
-    let (mut deadlines, cost_max) = (Deadlines::default(), desk.meter.cost() + LIST_COST_MAX);
+    let mut deadlines = Deadlines::default();
+    let cost_max = desk.meter.cost() + LIST_COST_MAX;
     // The oldest come first, because they are the ones that are overdue.
     for id in found.hits.iter().rev().map(|hit| hit.card.item) {
         if !left.contains(&id) {
@@ -71,8 +73,8 @@ fn find_unlabelled_deadlines(desk: &mut Desk<'_>, role: Role) -> Result<(u64, De
         }
         let item = item::read_sealed(desk.rows, id)?;
         if let Some(row) = activity::first_activity_of_item(desk.rows, id, &item)? {
-            let (report, is_told) =
-                (report::build_report(desk.rows, &row, desk.now)?, work::is_told_of_overdue_labels(desk, &row));
+            let report = report::build_report(desk.rows, &row, desk.now)?;
+            let is_told = work::is_told_of_overdue_labels(desk, &row);
             for film in RecordingDeadlines::all_for_activity(&row, &report).filter(|film| left.remove(&film.id)) {
                 if is_told {
                     deadlines.overdue_count += u64::from(film.has_labels_overdue());

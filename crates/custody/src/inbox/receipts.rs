@@ -22,7 +22,8 @@ const SHOWN_MS: i64 = 90 * DAY_MS;
 /// One entry for each request. A disc can be made again, so the receipt of any of its packages counts for it.
 /// The register has one time for the whole request, so one receipt with a time is enough.
 pub(super) fn add_missing_receipt_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    let (mut signed, mut unsigned) = (BTreeSet::new(), Vec::new());
+    let mut signed = BTreeSet::new();
+    let mut unsigned = Vec::new();
     let disc = |row: &PackageRow| (row.request, row.bag.number, row.bag.count);
     desk.walk_raw_rows(PACKAGES.id, Vec::new(), &mut |desk, _, value| {
         let row = PACKAGES.decode(value)?;

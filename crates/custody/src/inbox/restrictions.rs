@@ -42,7 +42,9 @@ fn add_restriction_entries(desk: &mut Desk<'_>, source: ItemId) -> Result<(), St
         if let Some(entry) =
             entry_for_first_protected_item(desk, source, |has| has.restrictions.iter().any(|(_, it)| *it == one))?
         {
-            let (from, seq, roles) = (Some(one.by), Some(one.seq), vec![role]);
+            let from = Some(one.by);
+            let seq = Some(one.seq);
+            let roles = vec![role];
             desk.add_entry(Entry { concern, since, from, seq, roles, ..entry }, Act::ItemUnrestrict);
         }
     }

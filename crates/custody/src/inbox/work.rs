@@ -185,8 +185,9 @@ fn is_officer_of_activity(desk: &Desk<'_>, row: &ActivityRow) -> bool {
 
 /// Its officers are told at once. The custodian is told of footage that is overdue, the head of the unit of gaps and overdue labels.
 fn add_entries_for_activity(desk: &mut Desk<'_>, row: &ActivityRow) -> Result<(), Stop> {
-    let (is_own, keeps, leads) =
-        (is_officer_of_activity(desk, row), desk.has_role(Role::Custodian), desk.has_role(Role::UnitHead));
+    let is_own = is_officer_of_activity(desk, row);
+    let keeps = desk.has_role(Role::Custodian);
+    let leads = desk.has_role(Role::UnitHead);
     if !(is_own || keeps || leads) {
         return Ok(());
     }
@@ -233,7 +234,9 @@ pub(super) fn add_expired_items_entry(desk: &mut Desk<'_>) -> Result<(), Stop> {
         due::list_expiring_items(desk.rows, &search::resolve_units_to_search(desk.rows, desk.who, None)?, now, page)?;
     desk.is_cut = next.is_some();
     if let Some(first) = found.iter().min_by_key(|one| one.until) {
-        let (items, since, due) = (found.len() as u64, Some(first.until), Some(first.review_deadline()));
+        let items = found.len() as u64;
+        let since = Some(first.until);
+        let due = Some(first.review_deadline());
         desk.add_entry(Entry { items, since, due, ..Entry::new(Kind::Appraise, &"") }, Act::DisposalPropose);
     }
     Ok(())
@@ -274,7 +277,8 @@ pub(super) fn add_rectification_entries(desk: &mut Desk<'_>) -> Result<(), Stop>
         else {
             return Ok(());
         };
-        let (me, is_late) = (&desk.who.id, desk.now > asked.due);
+        let me = &desk.who.id;
+        let is_late = desk.now > asked.due;
         let entry = Entry::new(Kind::Rectify, &format_inspection_id(of)).with_initiator(&row.by, row.at, row.seq);
         let entry = Entry {
             text: asked.measure,
@@ -326,7 +330,8 @@ pub(super) fn add_entries_for_all_passkeys(desk: &mut Desk<'_>) -> Result<(), St
 fn add_entry_for_passkey(desk: &mut Desk<'_>, row: PasskeyRow) -> Result<(), Stop> {
     let entry = |kind| Entry { text: row.name.clone(), ..Entry::new(kind, &row.person) };
     let begun = |kind| entry(kind).with_initiator(&row.person, row.at, row.seq);
-    let (person, key) = (row.person.clone(), row.key);
+    let person = row.person.clone();
+    let key = row.key;
     match row.state {
         PasskeyState::Offered => {
             desk.add_entry_by_dry_run(begun(Kind::RegisterPasskey), RegisterPasskey { person, key }.into())?

@@ -25,7 +25,8 @@ pub(super) fn recording_quarantine_refusal(
         .map(|own| derived::films_or_original_of(rows, id, &own))
         .transpose()?
         .unwrap_or_default();
-    let (mut shut, mut is_admitted) = (None, false);
+    let mut shut = None;
+    let mut is_admitted = false;
     for (other, _) in
         Recording::load(rows, id)?.iter().filter(|(other, it)| *other != id && it.kin != MemberRelation::Part)
     {

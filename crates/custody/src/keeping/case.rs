@@ -427,7 +427,8 @@ pub(crate) fn bind_items(decision: &mut Decision<'_>, command: &BindCase) -> Res
     check_item_list(&command.items)?;
     let t = clock::read(decision.rows)?.t;
     let seq = decision.next_seq();
-    let (mut bound, (items, gone)) = (Vec::new(), super::gone::split_off_gone_items(decision, &command.items, false)?);
+    let mut bound = Vec::new();
+    let (items, gone) = super::gone::split_off_gone_items(decision, &command.items, false)?;
     for id in &items {
         let item = read_sealed(decision.rows, *id)?;
         check_rights_over_item(decision.rows, &by, *id, &item)?;

@@ -58,7 +58,8 @@ pub struct CloseHelp {
 }
 
 pub(crate) fn ask(decision: &mut Decision<'_>, command: &AskHelp) -> Result<RecordSeq, Stop> {
-    let (by, AskHelp { to, text, page }) = (decision.authorize(Act::HelpAsk)?.id, command.clone());
+    let by = decision.authorize(Act::HelpAsk)?.id;
+    let AskHelp { to, text, page } = command.clone();
     check_required_field(msg!("the-reason"), &text, Cite::NONE)?;
     check_text_length(Message::term("page"), &page)?;
     let helper = access::read_principal(&*decision.rows, &to)?;
@@ -78,7 +79,8 @@ pub(crate) fn ask(decision: &mut Decision<'_>, command: &AskHelp) -> Result<Reco
 }
 
 pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHelp) -> Result<RecordSeq, Stop> {
-    let (by, CloseHelp { from, note, answer }) = (decision.authorize(Act::HelpClose)?.id, command.clone());
+    let by = decision.authorize(Act::HelpClose)?.id;
+    let CloseHelp { from, note, answer } = command.clone();
     check_text_length(msg!("the-reason"), &answer)?;
     let key = (by.clone(), from.clone(), note);
     let Some(row) = HELP_NOTES.read(&*decision.rows, &key)? else {

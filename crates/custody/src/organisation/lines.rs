@@ -98,7 +98,8 @@ impl FromStr for Hours {
     fn from_str(text: &str) -> Result<Self, MessageError> {
         let minute = |time: &str| {
             let (hour, minute) = time.split_once(':').unwrap_or((time, "0"));
-            let (hour, minute) = (hour.parse::<u8>().ok()?, minute.parse::<u8>().ok().filter(|minute| *minute < 60)?);
+            let hour = hour.parse::<u8>().ok()?;
+            let minute = minute.parse::<u8>().ok().filter(|minute| *minute < 60)?;
             Some(u16::from(hour) * 60 + u16::from(minute))
         };
         let plain: String = text.chars().map(to_half_width).collect();

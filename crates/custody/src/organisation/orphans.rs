@@ -115,7 +115,8 @@ pub fn items_for_next_decision(rows: &dyn Rows) -> Result<Vec<ItemId>, RowError>
 }
 
 pub(crate) fn record_found_orphans(decision: &mut Decision<'_>, command: &NoteOrphans) -> Result<RecordSeq, Stop> {
-    let (node, NoteOrphans { disk, slots, items, is_last }) = (decision.require_calling_node()?, command);
+    let node = decision.require_calling_node()?;
+    let NoteOrphans { disk, slots, items, is_last } = command;
     let restored =
         restore::last_restore(&*decision.rows)?.ok_or_else(|| Refusal::not_found(msg!("the-cluster-restore")))?;
     if slots.len().max(items.len()) > ORPHANS_MAX || slots.iter().any(|slot| (slot.node, slot.disk) != (node, *disk)) {

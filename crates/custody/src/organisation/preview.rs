@@ -49,7 +49,8 @@ pub fn effects_per_unit(rows: &dyn Rows, profile: &Profile) -> Result<BTreeMap<U
         seq: RecordSeq(0),
         floor_months: profile.floor.as_ref().map(|floor| floor.months),
     });
-    let (decided, mut units) = (DecidedEnds::load_all(rows)?, BTreeMap::<UnitId, ProfileEffectCounts>::new());
+    let decided = DecidedEnds::load_all(rows)?;
+    let mut units = BTreeMap::<UnitId, ProfileEffectCounts>::new();
     for row in scan::rows_with_keys(&ITEMS, rows, &()) {
         let (key, item) = row?;
         if item.retention.profile != profile.name {

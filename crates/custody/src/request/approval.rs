@@ -226,7 +226,8 @@ pub(crate) fn file_paper_approval(decision: &mut Decision<'_>, command: &FilePap
     check_signed_form(decision, &who, &row, command.form)?;
     refuse_if_restored_or_restricted(decision, &row)?;
     let seq = decision.next_seq();
-    let (filed_by, at) = (who.id, decision.wall);
+    let filed_by = who.id;
+    let at = decision.wall;
     row.paper = Some(PaperRow { form: command.form, approver: approver.id, filed_by, at, seq });
     request::add_history_step(decision, &mut row, Act::PaperFile);
     request::write(decision.rows, &row);
@@ -407,7 +408,8 @@ fn refuse_if_restored_or_restricted(decision: &Decision<'_>, row: &RequestRow) -
     if !decision.rules.ends_all_decisions_by_validity() {
         return Ok(());
     }
-    let (rows, remedy) = (&*decision.rows, msg!("hint-approve-in-person-or-resubmit"));
+    let rows = &*decision.rows;
+    let remedy = msg!("hint-approve-in-person-or-resubmit");
     if let Some(freeze) = FREEZE.read(rows, &())?.filter(|freeze| row.submission_seq() < freeze.restore) {
         refuse!(
             ApprovalMissing,

@@ -86,7 +86,8 @@ pub(super) fn duty_for_request(
 /// Whether an item can be the signed form of this request. A transcript is footage, and a paper about other footage or an
 /// activity, one in a case, or one that somebody else brought before the request says what the attester may not know.
 fn may_be_signed_form(decision: &Decision<'_>, row: &RequestRow, id: ItemId) -> Result<bool, Stop> {
-    let (rows, form) = (&*decision.rows, read_sealed(&*decision.rows, id)?);
+    let rows = &*decision.rows;
+    let form = read_sealed(&*decision.rows, id)?;
     if !form.description.is_paper_document() || !decision.rules.refuses_wrong_item_as_signed_form() {
         return Ok(form.description.is_paper_document());
     }

@@ -329,7 +329,8 @@ pub(crate) fn mandate_steps_behind_approvals(
     rows: &(impl Rows + ?Sized),
     row: &RequestRow,
 ) -> Result<Vec<(PrincipalId, RecordSeq)>, RowError> {
-    let (mut steps, rules) = (Vec::new(), Rules::read(rows)?);
+    let mut steps = Vec::new();
+    let rules = Rules::read(rows)?;
     for approval in row.approvals.iter().filter(|_| rules.ends_all_decisions_by_validity()) {
         let Some(under) = &approval.mandate else { continue };
         steps.push((under.given_by.clone(), under.mandate));
@@ -627,7 +628,8 @@ fn find_row_and_index(
 
 /// A mandate is a dated row with a scope, whatever the text that it is used under: that one says whether it counts.
 fn wrong_state_message(holder: &PrincipalId, mandate: &Mandate, state: &str) -> Message {
-    let (kind, state) = (Message::term(mandate.kind.name()), Message::term(state));
+    let kind = Message::term(mandate.kind.name());
+    let state = Message::term(state);
     msg!("mandate-wrong-state", kind, mandate = mandate.seq, holder, state)
 }
 

@@ -306,7 +306,8 @@ pub(crate) fn record_assembled_package(
         (Fact::Trial, cluster.trial.into()),
     ]);
     let seq = decision.append_record(Act::PackageRecord, Rule::C6, bag.items.clone(), facts);
-    let (by, at) = (who.id, decision.wall);
+    let by = who.id;
+    let at = decision.wall;
     let row = PackageRow { bag: bag.clone(), request: request.id, receiver, by, at, seq, receipts: Vec::new() };
     PACKAGES.write(decision.rows, &newest_first_key(seq.0), &row);
     PACKAGES_BY_DIGEST.write(decision.rows, &bag.digest, &seq);

@@ -86,7 +86,8 @@ pub fn describe_next_steps(row: &RequestRow, rule: &ActRule, now: UnixMillis) ->
             if let Some(paper) = &row.paper {
                 next.push(msg!("the-paper-attestation", paper = paper.seq));
             }
-            let (requester, until) = (&row.requester, decision_deadline(row, rule));
+            let requester = &row.requester;
+            let until = decision_deadline(row, rule);
             next.push(msg!("hint-requester-can-withdraw", time = until, requester));
             next
         }

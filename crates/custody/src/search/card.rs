@@ -85,10 +85,8 @@ impl SearchEntry {
         }
         let cases = CASES_BY_ITEM.scan(rows, &id, None, limits::CARD_LINES_MAX)?;
         lines.extend(cases.iter().map(|(_, case)| truncated_search_text(Field::Case, case.as_str())));
-        let (said, card) = (
-            keeping::protection_in_effect(rows, id)?,
-            Self::from_lines(id, item, known::may_lack_labels(rows, item, times)?, lines),
-        );
+        let said = keeping::protection_in_effect(rows, id)?;
+        let card = Self::from_lines(id, item, known::may_lack_labels(rows, item, times)?, lines);
         Ok(Self {
             guarded: said.is_text_hidden(),
             unlabelled: card.unlabelled && lacks_required_labels(rows, id, item)?,

@@ -64,7 +64,9 @@ pub fn list_expiring_between(
     let mut old = Merge::new(ITEMS_BY_AGE.id);
     expiry_cutoffs_by_profile(rows, by)?.iter().for_each(|(profile, from)| old.add_range(profile, *from));
     let rows = &Meter::new(rows);
-    let (keepers, mut due, mut at) = (ReasonsToKeep::<dyn Rows>::load(rows)?, Vec::new(), page.from);
+    let keepers = ReasonsToKeep::<dyn Rows>::load(rows)?;
+    let mut due = Vec::new();
+    let mut at = page.from;
     // Many holds must not make the pages short, since each page reads them all again.
     let cost_max = page.cost_max.saturating_add(rows.cost());
     while let Some(head) = old.seek_first_row(rows, at)? {
@@ -110,7 +112,8 @@ pub fn page_of_items_past_minimum(
     by: UnixMillis,
     (after, count): (&[u8], usize),
 ) -> Result<OldItems, Stop> {
-    let (mut found, mut looked_count) = (OldItems::default(), 0);
+    let mut found = OldItems::default();
+    let mut looked_count = 0;
     let mut parts = expiry_cutoffs_by_profile(rows, by)?;
     parts.sort_by_key(|(profile, _)| profile.to_bytes());
     for (profile, from) in parts {

@@ -148,7 +148,8 @@ pub(crate) fn update_index(rows: &mut dyn Rows, touched: Touched) -> Result<(), 
     let mut dropped = BTreeMap::new();
     let mut steps = Vec::new();
     for (id, before) in touched {
-        let ((before, position), after) = (before.unzip(), ITEMS.read(rows, &id)?);
+        let (before, position) = before.unzip();
+        let after = ITEMS.read(rows, &id)?;
         let both = before.as_ref().zip(after.as_ref()).map(|(was, is)| (&was.description, &is.description));
         if both.is_some_and(|(was, is)| was.recorded_start != is.recorded_start || was.unit != is.unit) {
             // The card leaves its position, and is filed at another.

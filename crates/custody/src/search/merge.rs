@@ -88,7 +88,8 @@ impl Range {
         if let Some(prefix) = self.prefix.as_deref().filter(|_| self.fetched.is_empty()) {
             let least = if table == POSTINGS.id { FETCH_POSTINGS_MIN } else { FETCH_ROWS_MIN };
             let limit = std::mem::take(&mut self.asked_count).clamp(least, FETCH_ROWS_MAX);
-            let (first, last) = ([prefix, &from.to_bytes()].concat(), [prefix, &[u8::MAX; 16]].concat());
+            let first = [prefix, &from.to_bytes()].concat();
+            let last = [prefix, &[u8::MAX; 16]].concat();
             let found = rows.scan(table, &first, Bound::Included(&last), limit)?;
             if found.len() < limit {
                 self.prefix = None;

@@ -89,7 +89,8 @@ pub fn assign_overlapping_activities(rows: &dyn Rows, who: &PrincipalRow, visits
 
 /// The visit of one recording; none for what is no recording of this person, or has an activity.
 fn visit_from_single_recording(rows: &dyn Rows, who: &PrincipalRow, id: ItemId) -> Result<Option<Visit>, Stop> {
-    let (item, times) = (item::read_sealed(rows, id)?, activity::item_times(rows, id)?);
+    let item = item::read_sealed(rows, id)?;
+    let times = activity::item_times(rows, id)?;
     let about = &item.description;
     let is_recording =
         !(about.device.is_desk() || about.is_paper_document() || about.is_companion() || item.quarantined);

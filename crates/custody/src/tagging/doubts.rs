@@ -91,7 +91,8 @@ fn detach_from_activity(decision: &mut Decision<'_>, item: ItemId, activity: &Ac
     if ACTIVITY_ITEMS.read(&*decision.rows, &(activity.clone(), item))?.is_none_or(|row| row.detached.is_some()) {
         return Ok(());
     }
-    let (activity, detach) = (activity.clone(), Some(RULED_OUT.to_owned()));
+    let activity = activity.clone();
+    let detach = Some(RULED_OUT.to_owned());
     activity_rules::attach_or_detach_item(decision, &AttachItem { activity, item, phase: None, angle: None, detach })
         .map(drop)
 }

@@ -172,7 +172,8 @@ impl Recording {
         for activity in shared::current_activities(rows, self.id, &self.item)? {
             has_rival |= ACTIVITIES.read(rows, &activity)?.is_some() && MATTERS.read(rows, &activity)?.is_none();
         }
-        let (declined, mut found) = (DECLINED.read(rows, &self.id)?.unwrap_or_default(), BTreeMap::new());
+        let declined = DECLINED.read(rows, &self.id)?.unwrap_or_default();
+        let mut found = BTreeMap::new();
         for officer in &self.officers {
             let after = (officer, self.start.plus_ms(-MATTER_MS_MAX - MARGIN_MS - 1)).to_bytes();
             for (number, listed) in
@@ -213,7 +214,8 @@ impl Recording {
 
     /// What speaks against the only matter that fits.
     fn reason_for_doubt(&self, rows: &dyn Rows, row: &MatterRow) -> Result<Option<Doubt>, Stop> {
-        let (said, about) = (&row.matter, &self.item.description);
+        let said = &row.matter;
+        let about = &self.item.description;
         let has = |finding: &Finding| self.item.findings.iter().any(|found| found == finding.name());
         let is_timed = match about.facts.as_ref().map(|facts| facts.start_source) {
             Some(Source::Correction) => true,
@@ -226,7 +228,8 @@ impl Recording {
             },
         };
         let own = case_of_matter(rows, row)?;
-        let (t, mut is_of_other_case) = (clock::read(rows)?.t, false);
+        let t = clock::read(rows)?.t;
+        let mut is_of_other_case = false;
         for (case, binding) in case::all_bindings_of_item(rows, self.id)? {
             is_of_other_case |= own.as_ref().is_some_and(|own| own.id != case.id)
                 && binding.by != row.system
@@ -258,7 +261,8 @@ fn tag_recording(decision: &mut Decision<'_>, id: ItemId, row: &MatterRow) -> Re
     let system = access::read_principal(&*decision.rows, &row.system)?;
     // What a revoked system said is no longer acted on without a person.
     let Some(system) = system.filter(|system| system.revoked_at.is_none()) else { return Ok(false) };
-    let (said, about) = (&row.matter, (vec![id], facts!(Activity = &row.matter.activity)));
+    let said = &row.matter;
+    let about = (vec![id], facts!(Activity = &row.matter.activity));
     let steps = |decision: &mut Decision<'_>| {
         if ACTIVITY_ITEMS.read(&*decision.rows, &(said.activity.clone(), id))?.is_none() {
             let attach =
@@ -416,7 +420,8 @@ fn placed_and_tagged_matters(
     id: ItemId,
     item: &ItemRow,
 ) -> Result<(Vec<MatterRow>, Vec<MatterRow>), RowError> {
-    let (mut placed, mut tagged) = (Vec::new(), Vec::new());
+    let mut placed = Vec::new();
+    let mut tagged = Vec::new();
     for activity in shared::current_activities(rows, id, item)? {
         let Some(row) = MATTERS.read(rows, &activity)? else { continue };
         let by = ACTIVITY_ITEMS.read(rows, &(activity, id))?.and_then(|attached| attached.by);

@@ -31,7 +31,8 @@ pub(super) fn rematch_next_matters(decision: &mut Decision<'_>) -> Result<(), St
         Some(last) => Some(last.to_vec()),
         None => return Ok(()),
     };
-    let (page, mut looked) = (MATTERS.scan(&*decision.rows, &(), after.as_deref(), MATTERS_PER_TICK)?, 0);
+    let page = MATTERS.scan(&*decision.rows, &(), after.as_deref(), MATTERS_PER_TICK)?;
+    let mut looked = 0;
     for (number, (key, row)) in (1..).zip(page) {
         for id in matching::items_ever_attached(&*decision.rows, &row.matter.activity)? {
             looked += 1;

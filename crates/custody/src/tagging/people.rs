@@ -51,7 +51,8 @@ impl Cards {
         rows: &dyn Rows,
         said: &Matter,
     ) -> Result<(Vec<Officer>, Option<People>), Stop> {
-        let (mut officers, mut people) = (Vec::new(), People::new());
+        let mut officers = Vec::new();
+        let mut people = People::new();
         for one in &said.officers {
             check_text_length(msg!("the-officer-name"), &one.name)?;
             check_text_length(msg!("the-officer-certificate-number"), &one.certificate)?;
@@ -121,7 +122,9 @@ fn match_by_card(
     at: UnixMillis,
 ) -> Result<(Officer, People), Stop> {
     let name = registered_officer_name(rows, said)?.map_or_else(|| said.name.clone(), |id| id.to_string());
-    let (given, called, mut holders) = (said.certificate.trim(), people_named(rows, &name)?, Vec::new());
+    let given = said.certificate.trim();
+    let called = people_named(rows, &name)?;
+    let mut holders = Vec::new();
     for id in cards.get(&fold_lookalikes(given)).filter(|_| !given.is_empty()).into_iter().flatten() {
         holders.extend(PRINCIPALS.read(rows, id)?);
     }
@@ -212,7 +215,8 @@ fn registered_officer_name(rows: &dyn Rows, said: &Officer) -> Result<Option<Pri
 fn match_by_name(rows: &dyn Rows, said: &Officer) -> Result<Officer, Stop> {
     let id = registered_officer_name(rows, said)?;
     let card = id.as_ref().map(|id| OFFICER_NUMBERS.read(rows, id)).transpose()?.flatten();
-    let (name, given) = (id.map_or_else(|| said.name.clone(), |id| id.to_string()), said.certificate.trim());
+    let name = id.map_or_else(|| said.name.clone(), |id| id.to_string());
+    let given = said.certificate.trim();
     match card {
         Some(card) if given.is_empty() || text::are_lookalikes(&card, given) => Ok(Officer { name, certificate: card }),
         Some(_) => {

@@ -89,7 +89,8 @@ pub(crate) fn post_matters(decision: &mut Decision<'_>, command: &PostMatters) -
         return Err(bytes::catching_up_refusal().into());
     }
     let cards = Cards::read(&*decision.rows, decision.rules)?;
-    let (mut changed, mut touched) = (0, Vec::new());
+    let mut changed = 0;
+    let mut touched = Vec::new();
     for (number, matter) in (1_u32..).zip(&command.matters) {
         let entered = decision
             .run_as_external_system(&system, |decision| apply_posted_matter(decision, &system, &cards, matter))?;
@@ -131,10 +132,11 @@ pub fn dry_run_posting(
         return Err(bytes::catching_up_refusal().into());
     }
     let next_seq = strongroom_types::RecordSeq(u64::MAX / 2);
-    let (mut rows, context) =
-        (Overlay::new(rows), CommandContext { actor: Actor::Client(system.key), wall, next_seq, signed: None });
+    let mut rows = Overlay::new(rows);
+    let context = CommandContext { actor: Actor::Client(system.key), wall, next_seq, signed: None };
     let mut decision = Decision::new_without_subject(&mut rows, &context, Act::MatterPost)?;
-    let (cards, mut outcomes) = (Cards::read(&*decision.rows, decision.rules)?, Vec::new());
+    let cards = Cards::read(&*decision.rows, decision.rules)?;
+    let mut outcomes = Vec::new();
     for said in matters {
         outcomes.push(decision.run_as_external_system(system, |decision| {
             let versions = apply_posted_matter(decision, system, &cards, said)?;
@@ -326,7 +328,8 @@ fn officer_index_keys(rows: &dyn Rows, MatterRow { matter, people, .. }: &Matter
 
 fn open_and_end_activity(decision: &mut Decision<'_>, matter: &Matter) -> Result<(), Stop> {
     let Matter { activity, unit, kind, officers, start: started_at, place, title, party, .. } = matter.clone();
-    let (document, angles) = (None, Vec::new());
+    let document = None;
+    let angles = Vec::new();
     let opening =
         OpenActivity { activity, unit, kind, officers, place, started_at, matter: title, party, document, angles };
     activity_rules::open(decision, &opening)?;
@@ -334,7 +337,9 @@ fn open_and_end_activity(decision: &mut Decision<'_>, matter: &Matter) -> Result
 }
 
 fn set_activity_end(decision: &mut Decision<'_>, matter: &Matter, reason: &str) -> Result<(), Stop> {
-    let (activity, moment, reason) = (matter.activity.clone(), Moment::ActivityEnded, reason.to_owned());
+    let activity = matter.activity.clone();
+    let moment = Moment::ActivityEnded;
+    let reason = reason.to_owned();
     activity_rules::set_event_time(decision, &SetMoment { activity, moment, at: matter.end, reason, delay: None })
         .map(drop)
 }

@@ -32,7 +32,8 @@ pub(super) struct Pen<'a> {
 
 impl Canvas {
     pub(super) fn new(width: i32, height: i32) -> Self {
-        let (width, height) = (coordinate_to_index(width), coordinate_to_index(height));
+        let width = coordinate_to_index(width);
+        let height = coordinate_to_index(height);
         Self { width, height, planes: [1, 4, 4].map(|share| vec![0; width * height / share]) }
     }
 
@@ -54,7 +55,8 @@ impl Canvas {
     }
 
     fn fill_rect(&mut self, (left, top): Pair, (right, bottom): Pair, [y, u, v]: [u8; 3]) {
-        let (left, right) = (coordinate_to_index(left).min(self.width), coordinate_to_index(right).min(self.width));
+        let left = coordinate_to_index(left).min(self.width);
+        let right = coordinate_to_index(right).min(self.width);
         for row in coordinate_to_index(top)..coordinate_to_index(bottom).min(self.height) {
             self.planes[0][row * self.width + left..row * self.width + right].fill(y);
             if row % 2 == 0 {
@@ -99,7 +101,8 @@ impl<'a> Pen<'a> {
 
     /// A disc that ends `below` its centre.
     fn draw_cut_disc(&mut self, centre: Pair, radius: i32, below: i32, colour: Colour) {
-        let ((x, y), colour) = (self.view.to_canvas_point(centre), to_yuv(colour));
+        let (x, y) = self.view.to_canvas_point(centre);
+        let colour = to_yuv(colour);
         let [radius, below] = [radius, below].map(|length| length * self.view.zoom_percent / 100);
         for row in 1 - radius..below {
             let half = (radius * radius - row * row).isqrt();

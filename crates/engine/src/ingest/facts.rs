@@ -53,7 +53,8 @@ impl Engine {
         {
             return Ok(());
         }
-        let (size_bytes, chunks) = (data.len() as u64, Chunks::new(data.clone(), mpsc::channel(1).0));
+        let size_bytes = data.len() as u64;
+        let chunks = Chunks::new(data.clone(), mpsc::channel(1).0);
         let content = run_blocking_if_large(data.len(), move || chunks.probe_media(size_bytes)).await;
         if let Some(read) = content.and_then(|content| {
             strongroom_media::complete_description(&sent_file_from_description(about), size_bytes, &content)

@@ -98,7 +98,8 @@ impl HashedBytes {
     }
 
     fn hash(data: Bytes) -> Result<Self, Refusal> {
-        let (size, max) = (data.len(), limits::SMALL_ORIGINAL_BYTES_MAX);
+        let size = data.len();
+        let max = limits::SMALL_ORIGINAL_BYTES_MAX;
         if size > max {
             return Err(Refusal::invalid(msg!("original-too-large-for-call", size, max)));
         }
@@ -120,7 +121,8 @@ impl Engine {
         announced: AnnouncedDigests,
         idempotency: Idempotency,
     ) -> Result<(SealedItem, ReceivedOriginal), Refusal> {
-        let (offered, bytes) = (offered.into(), HashedBytes::hash_all(vec![data]).await.remove(0)?);
+        let offered = offered.into();
+        let bytes = HashedBytes::hash_all(vec![data]).await.remove(0)?;
         let original = [SmallOriginal { offered, bytes, announced, idempotency }];
         Ok((self.ingest_originals(&actor, &original).await?.remove(0)?, original[0].bytes.end))
     }
@@ -142,7 +144,8 @@ impl Engine {
         if !foreseen.iter().all(|one| matches!(one, Foreseen::New)) {
             foreseen = self.dry_run_drafts(&*self.catalog.read().await?, actor, &drafts)?;
         }
-        let (mut new, mut known) = (Vec::new(), Vec::new());
+        let mut new = Vec::new();
+        let mut known = Vec::new();
         for ((original, draft), foreseen) in originals.iter().zip(drafts).zip(foreseen) {
             let foreseen = match foreseen {
                 Foreseen::New => check_announced_digests(&original.bytes.end, original.announced).map(|()| foreseen),
@@ -207,7 +210,8 @@ impl Engine {
 
     /// Runs each draft through the rules, which check the sender, the description and the quota before the shards.
     fn dry_run_drafts(&self, rows: &dyn Rows, actor: &Actor, drafts: &[Draft]) -> Result<Vec<Foreseen>, Refusal> {
-        let (rows, wall) = (ReadCache::new(rows), self.system.clock.wall());
+        let rows = ReadCache::new(rows);
+        let wall = self.system.clock.wall();
         let context = custody::CommandContext { actor: actor.clone(), wall, next_seq: RecordSeq(0), signed: None };
         let foresee = |draft: &Draft| {
             let before =
@@ -245,7 +249,8 @@ impl Engine {
         if drafts.is_empty() {
             return Vec::new();
         }
-        let (mut commands, mut placed) = (Vec::new(), Vec::new());
+        let mut commands = Vec::new();
+        let mut placed = Vec::new();
         let mut writing = Writing { engine: self, items: BTreeMap::new() };
         for draft in self.encrypt_and_place_drafts(actor, drafts, &mut writing).await {
             placed.push(draft.map(|Draft { seal, idempotency, .. }| {

@@ -176,7 +176,8 @@ impl UploadStream {
     /// A stream for an upload with nothing committed.
     fn new(engine: &Engine, caller: Caller, turn: Turn, stage: Stage) -> Self {
         let (ready, waiting) = oneshot::channel();
-        let (id, key) = (stage.at, stage.key.clone());
+        let id = stage.at;
+        let key = stage.key.clone();
         let _ = ready.send(stage);
         Self {
             engine: engine.clone(),
@@ -268,7 +269,8 @@ impl UploadStream {
         idempotency: Idempotency,
     ) -> Result<(ReceivedOriginal, Result<SealedItem, Refusal>), Refusal> {
         let seal = build_seal_command(actor, self.id.item, size_bytes, announced, idempotency);
-        let (engine, item) = (self.engine.clone(), self.id.item);
+        let engine = self.engine.clone();
+        let item = self.id.item;
         let is_fresh = self.id.epoch == UploadEpoch(0) && engine.may_skip_read_back(item)?;
         let (end, answer) = self.finish_with_optional_seal(Some(seal)).await?;
         Ok((end, engine.confirm_readable(item, is_fresh, answer.expect("a seal was asked for")).await))
@@ -351,14 +353,16 @@ impl UploadStream {
         let permits =
             [self.engine.streamed_chunks.acquire(self.caller).await, self.engine.chunks.acquire(self.caller).await];
         self.engine.refuse_if_superseded(self.id)?;
-        let (index, bytes) = (plain.index, plain.bytes.len());
+        let index = plain.index;
+        let bytes = plain.bytes.len();
         self.taken = ChunkIndex(index.0 + 1);
         if index.0 == 0 {
             self.head = Bytes::copy_from_slice(&plain.bytes[..bytes.min(facts::HEAD_BYTES)]);
         }
         let (ready, waiting) = oneshot::channel();
         let stage = mem::replace(&mut self.stage, waiting);
-        let (engine, began) = (self.engine.clone(), Instant::now());
+        let engine = self.engine.clone();
+        let began = Instant::now();
         self.puts.spawn(async move {
             let mut stage = stage.await.map_err(internal_refusal)?;
             let chunk = stage.at.chunk_id(index);
@@ -403,7 +407,8 @@ impl UploadStream {
         } else if let Some(joined) = self.commits.try_join_next() {
             self.note_joined_commit(joined)?;
         }
-        let (ready, now) = (self.committable_chunk_count(), self.engine.system.clock.boottime_ms());
+        let ready = self.committable_chunk_count();
+        let now = self.engine.system.clock.boottime_ms();
         let slow = ready > 0 && now - self.committed_at_ms >= limits::PROGRESS_MS;
         if ready == limits::PROGRESS_CHUNKS || slow {
             self.start_commit(ready);
@@ -465,7 +470,8 @@ impl UploadStream {
 
     /// The command that commits a step, and its number of chunks.
     fn build_progress_command(&self, progress: CommitProgress) -> (CallerCommand, u64) {
-        let (actor, count) = (Actor::Node(self.engine.node), progress.step.chunk_count());
+        let actor = Actor::Node(self.engine.node);
+        let count = progress.step.chunk_count();
         (CallerCommand { actor, command: custody::Command::CommitProgress(progress).into(), idempotency: None }, count)
     }
 

@@ -63,7 +63,8 @@ impl Engine {
 impl Drop for Writing<'_> {
     fn drop(&mut self) {
         if !self.items.is_empty() {
-            let (now_ms, mut listed) = (self.engine.system.clock.boottime_ms(), self.engine.unsealed.lock());
+            let now_ms = self.engine.system.clock.boottime_ms();
+            let mut listed = self.engine.unsealed.lock();
             let room = LISTED_MAX - listed.len();
             listed.extend(
                 std::mem::take(&mut self.items).into_iter().take(room).map(|(item, unit)| (now_ms, item, unit)),

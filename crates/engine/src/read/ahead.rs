@@ -98,9 +98,11 @@ mod tests {
 
     /// How many chunks a read holds as it gets each one, if fetching and taking the chunk last so many milliseconds.
     async fn chunks_held_per_step(spare: &Arc<Semaphore>, times_ms: &[(u64, u64)]) -> Vec<usize> {
-        let (alive, mut held) = (Arc::new(()), Vec::new());
+        let alive = Arc::new(());
+        let mut held = Vec::new();
         let fetch = |index: u64| {
-            let (alive, times) = (Arc::clone(&alive), times_ms.get(usize::try_from(index).expect("few")).copied());
+            let alive = Arc::clone(&alive);
+            let times = times_ms.get(usize::try_from(index).expect("few")).copied();
             async move {
                 tokio::time::sleep(Duration::from_millis(times.unwrap_or_default().0)).await;
                 drop(alive);
@@ -118,7 +120,10 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn only_a_fast_read_fetches_further_ahead_and_only_within_the_nodes_spare_chunks() {
-        let (spare, fast, slow_line, slow_reader) = (Arc::new(Semaphore::new(3)), (5, 5), (400, 0), (0, 400));
+        let spare = Arc::new(Semaphore::new(3));
+        let fast = (5, 5);
+        let slow_line = (400, 0);
+        let slow_reader = (0, 400);
         assert_eq!(chunks_held_per_step(&spare, &[fast; 6]).await, [2, 3, 4, 5, 5, 5]);
         assert_eq!(chunks_held_per_step(&spare, &[slow_line; 3]).await, [2; 3]);
         assert_eq!(
@@ -131,7 +136,9 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_paused_read_leaves_the_spare_chunks_to_others_and_misses_nothing() {
-        let (spare, fast, paused) = (Arc::new(Semaphore::new(3)), (5, 5), (5, 30_000));
+        let spare = Arc::new(Semaphore::new(3));
+        let fast = (5, 5);
+        let paused = (5, 30_000);
         let player = [fast, fast, fast, paused, fast, fast, fast, fast];
         let other = async {
             tokio::time::sleep(Duration::from_secs(5)).await;

@@ -86,7 +86,8 @@ pub async fn detect_blanks(file: LocalFile, facts: &mut MediaFacts) -> Result<()
     };
     let silent = heard.map(|samples| find_silent_stretches(samples?, film, film_end_ms));
 
-    let (dark, silent) = (dark.transpose(), silent.transpose());
+    let dark = dark.transpose();
+    let silent = silent.transpose();
     facts.dark = dark.as_ref().ok().cloned().flatten();
     facts.silent = silent.as_ref().ok().cloned().flatten();
     dark.and(silent).map(drop)
@@ -154,13 +155,16 @@ async fn sample_sound(file: &Arc<LocalFile>, probed: &ProbedFile) -> Result<Vec<
         probed.sound_only_conversion("", &format!("-ac 2 -ar {SAMPLES_PER_SECOND} -f s16le pipe:1"));
     let mut decoder =
         Running::start_on_local_file(file, "ffmpeg", first).await?.pipe_into_second(second)?.with_low_priority();
-    let (mut output, mut second, mut samples) = (decoder.take_output(), vec![0; 4 * SAMPLES_PER_SECOND], Vec::new());
+    let mut output = decoder.take_output();
+    let mut second = vec![0; 4 * SAMPLES_PER_SECOND];
+    let mut samples = Vec::new();
     for at_ms in (0..).step_by(1000).take(SAMPLES_MAX) {
         if output.read_exact(&mut second).await.is_err() {
             break;
         }
         let level = |two: &[u8; 2]| i32::from(i16::from_le_bytes(*two));
-        let (mut low, mut high) = (i32::MAX, i32::MIN);
+        let mut low = i32::MAX;
+        let mut high = i32::MIN;
         let is_blank = second.as_chunks::<2>().0.iter().map(level).all(|level| {
             (low, high) = (low.min(level), high.max(level));
             high - low <= SILENT_SWING_MAX
@@ -181,7 +185,8 @@ fn blank_runs(samples: &[Sample], length_ms: Option<u32>, pauses: &[Pause]) -> V
         samples.chunk_by(|one, next| one.is_blank && next.is_blank && is_continuous(one.at_ms, next.at_ms, pauses));
     let last_ms = samples.last().map(|last| last.at_ms);
     let stretch = |run: &[Sample]| {
-        let (first, last) = (run.first()?, run.last()?);
+        let first = run.first()?;
+        let last = run.last()?;
         let end_ms =
             length_ms.filter(|end_ms| Some(last.at_ms) == last_ms && is_continuous(last.at_ms, *end_ms, pauses));
         let found = Pause { from_ms: first.at_ms, to_ms: end_ms.unwrap_or(last.at_ms) };

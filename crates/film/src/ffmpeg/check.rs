@@ -64,7 +64,8 @@ impl Film<'_> {
         if !plan.pictures.is_empty() && !made.has_pictures() {
             return Err(Failure::failed(msg!("derive-no-picture")));
         }
-        let (is_clip, mut length) = (matches!(work, DerivationKind::Clip(..)), made.tracks.length);
+        let is_clip = matches!(work, DerivationKind::Clip(..));
+        let mut length = made.tracks.length;
         if is_clip {
             let shapes = made.tracks.pictures.iter().map(Track::describe_picture_format);
             if !shapes.eq(plan.pictures.iter().map(|track| track.describe_picture_format())) {
@@ -94,11 +95,12 @@ impl Film<'_> {
         };
 
         let span = start..plan.end.unwrap_or(Micros(i64::MAX));
-        let (wanted, tolerance) =
-            (self.expected_track_ends(plan, &span), if is_clip { CLIP_TOLERANCE } else { TOLERANCE });
+        let wanted = self.expected_track_ends(plan, &span);
+        let tolerance = if is_clip { CLIP_TOLERANCE } else { TOLERANCE };
         let found = self.measure_track_ends(&made, result, is_clip).await?;
         let counts = |ends: (usize, usize)| format!("{}+{}", ends.0, ends.1);
-        let (meant, has) = ((wanted[0].len(), wanted[1].len()), (found[0].len(), found[1].len()));
+        let meant = (wanted[0].len(), wanted[1].len());
+        let has = (found[0].len(), found[1].len());
         // A clip may hold a track with next to nothing in it.
         let is_as_meant = has == meant || (is_clip && has.1 <= plan.sounds.len() && has.1 >= meant.1);
         if !is_as_meant || made.tracks.others > 0 {
@@ -110,7 +112,8 @@ impl Film<'_> {
             kinds.into_iter().zip(wanted).zip(found).filter(|_| has == meant && length.is_some())
         {
             for (wanted, end) in wanted.into_iter().zip(found) {
-                let (end, kind) = (start + end, kind.clone());
+                let end = start + end;
+                let kind = kind.clone();
                 let message = msg!(
                     "derive-track-ends-elsewhere",
                     kind,
@@ -163,7 +166,8 @@ impl Film<'_> {
         is_clip: bool,
     ) -> Result<[Vec<Micros>; 2], Failure> {
         let last = |track| made.frame_positions(track).last().copied().unwrap_or_default();
-        let (by_samples, mut sounds) = (format!("asetpts=N/SR/TB+({})/TB,", made.tracks.zero), Vec::new());
+        let by_samples = format!("asetpts=N/SR/TB+({})/TB,", made.tracks.zero);
+        let mut sounds = Vec::new();
         for track in made.tracks.sounds.iter().filter(|track| track.is_playable) {
             let job = Job { file: result, ..self.new_ffmpeg_job("", "") };
             let heard = Heard::measure(job, &made.tracks, track, if is_clip { "" } else { &by_samples }).await?;

@@ -49,7 +49,8 @@ impl DerivedFile {
         if method == Method::Transcript.name() {
             Transcript::check_file(file)?;
         }
-        let (start, end) = (UnixMillis(original.recorded_start_unix_ms), UnixMillis(original.recorded_end_unix_ms));
+        let start = UnixMillis(original.recorded_start_unix_ms);
+        let end = UnixMillis(original.recorded_end_unix_ms);
         let (recorded_start, recorded_end) =
             part.map_or((start, end), |(from, to)| (from.to_wall_time(start), to.to_wall_time(start)));
         let (file_name, file_name_bytes) = file_name::display_name(file);
@@ -133,7 +134,8 @@ impl viewing::SessionItem<'_> {
 
     /// None for an item that is no transcript by its beginning or its size.
     pub async fn fetch_transcript(&self) -> Result<Option<Transcript>, Failure> {
-        let (size_bytes, mut bytes) = (self.granted.size_bytes, Vec::new());
+        let size_bytes = self.granted.size_bytes;
+        let mut bytes = Vec::new();
         if size_bytes > transcript::BYTES_MAX {
             return Ok(None);
         }

@@ -29,7 +29,8 @@ const STALL: Duration = Duration::from_secs(300);
 impl SessionItem<'_> {
     /// The second at which each picture around a position begins, in order.
     pub async fn frame_times_around(&self, probed: &ProbedFile, around_s: f64) -> Result<Vec<f64>, Failure> {
-        let (tracks, at) = (&probed.tracks, probed.timestamp_of_position(around_s));
+        let tracks = &probed.tracks;
+        let at = probed.timestamp_of_position(around_s);
         let Some(picture) = tracks.chosen_picture() else { return Ok(Vec::new()) };
         let from = Some(at - FRAMES_AROUND).filter(|from| *from > tracks.zero).map(|from| from.to_string());
         let interval = format!("{}%{}", from.unwrap_or_default(), at + FRAMES_AROUND);

@@ -48,7 +48,8 @@ impl InstalledFfmpeg {
     pub async fn find() -> Result<Arc<Self>, Failure> {
         type File = (PathBuf, Option<SystemTime>);
         static LAST: Mutex<Option<(File, Arc<InstalledFfmpeg>)>> = Mutex::const_new(None);
-        let (path, mut last) = (programs::find_or_bundled_path("ffmpeg"), LAST.lock().await);
+        let path = programs::find_or_bundled_path("ffmpeg");
+        let mut last = LAST.lock().await;
         let changed = path.metadata().and_then(|file| file.modified()).ok();
         let file = (path, changed);
         if let Some((_, installed)) = last.as_ref().filter(|(known, _)| *known == file) {

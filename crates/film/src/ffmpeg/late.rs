@@ -57,7 +57,8 @@ where
     let head = read(0..size_bytes.min(HEAD_BYTES)).await?;
     // Our parser sees only the start of each packet, so it may miss a header. It looks for one only where ffprobe has none.
     let awaits_header = lacks_picture_header(&Tracks::from_probe(&json, &head, &[]));
-    let (mut search, began) = (LateTrackSearch::new(&head, awaits_header), Instant::now());
+    let mut search = LateTrackSearch::new(&head, awaits_header);
+    let began = Instant::now();
     while search.scanned_byte_count() < size_bytes {
         let from = search.scanned_byte_count();
         let is_enough = search.has_video_and_audio() || from >= QUICK_BYTES_MAX || began.elapsed() >= QUICK_TIME_MAX;

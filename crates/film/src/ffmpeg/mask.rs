@@ -73,15 +73,19 @@ impl Mask {
         streams: &Streams,
         ffmpeg: &InstalledFfmpeg,
     ) -> Result<(String, Vec<String>), Failure> {
-        let (mut filters, mut script, mut count) = (String::new(), String::new(), 0);
+        let mut filters = String::new();
+        let mut script = String::new();
+        let mut count = 0;
         let takes_scripts = ffmpeg.require_script_support().is_ok();
         let drawn =
             |place: &str, from: Micros, to: Micros| format!("{place}:black:fill:enable=between(t\\,{from}\\,{to})");
         for (number, one) in self.boxes.iter().enumerate() {
-            let (from, to) = (one.time_span().0.micros(), one.time_span().1.micros());
+            let from = one.time_span().0.micros();
+            let to = one.time_span().1.micros();
             // In a slow film, the picture on the screen has begun long before.
             let from = streams.start_of_frame_at(from).unwrap_or(from) - MARGIN;
-            let (to, target) = (to + MARGIN, format!("drawbox@b{number}"));
+            let to = to + MARGIN;
+            let target = format!("drawbox@b{number}");
             if takes_scripts {
                 // Until it is told its place, it covers the whole picture.
                 filters += &format!(",{target}={}", drawn("0:0:iw:ih", from, to));
@@ -107,13 +111,15 @@ impl Mask {
         let scripts: Vec<_> = lines.chunks(SCRIPT_LINES).map(<[&str]>::concat).collect();
         let senders: String = (0..scripts.len()).map(|index| format!(",sendcmd=f={index}")).collect();
         // Side data holds captions. With colour in every pixel, none is shared across the edge of a box.
-        let (trim, shift) = (self.trim_filter(), self.pts_shift_expression());
+        let trim = self.trim_filter();
+        let shift = self.pts_shift_expression();
         Ok((format!(",{trim},sidedata=delete,format=yuv444p{senders}{filters},setpts={shift}"), scripts))
     }
 
     pub(super) fn sound_filters(&self) -> String {
         let mute = |one: &Stretch| {
-            let (from, to) = (one.0.micros() - MARGIN, one.1.micros() + MARGIN);
+            let from = one.0.micros() - MARGIN;
+            let to = one.1.micros() + MARGIN;
             format!("volume=0:enable=between(t\\,{from}\\,{to}),")
         };
         let mutes: String = self.muted.iter().map(mute).collect();
@@ -152,7 +158,8 @@ impl MovingBox {
             // The step's last picture stays on the screen until the next one.
             let next = streams.next_frame_start(at + STEP - Micros(1));
             let [left, top, right, bottom] = self.swept_area(at - MARGIN, next.unwrap_or(to) + MARGIN);
-            let (width, height) = (right - left, bottom - top);
+            let width = right - left;
+            let height = bottom - top;
             let place = [
                 format!("iw*{left:.4}-2"),
                 format!("ih*{top:.4}-2"),
@@ -174,7 +181,8 @@ impl MovingBox {
         let after = |at: Micros| self.0.partition_point(|key| key.0.micros() <= at);
         let sides_at = |at: Micros| {
             let next = after(at).clamp(1, self.0.len() - 1);
-            let ((from, first), (to, last)) = (self.0[next - 1], self.0[next]);
+            let (from, first) = self.0[next - 1];
+            let (to, last) = self.0[next];
             let part = ((at.seconds() - from.seconds()) / (to.seconds() - from.seconds())).clamp(0.0, 1.0);
             [0, 1, 2, 3].map(|side| first[side] + (last[side] - first[side]) * part)
         };

@@ -47,7 +47,8 @@ impl ThumbnailBytes {
         size_bytes: u64,
     ) -> Result<Self, Failure> {
         let read = |range| async move {
-            let (mut reading, mut bytes) = (Box::new(client.range_reader(session, item, range)), Vec::new());
+            let mut reading = Box::new(client.range_reader(session, item, range));
+            let mut bytes = Vec::new();
             while let Some(piece) = Box::pin(reading.next()).await? {
                 bytes.extend_from_slice(&piece);
             }
@@ -106,7 +107,8 @@ impl ThumbnailBytes {
 
     /// Most cameras write the index, `moov`, behind the pictures, `mdat`.
     fn next_mp4_range_to_read(&self) -> Option<Range<u64>> {
-        let (mut at, mut wanted) = (0_u64, vec![(*b"moov", u64::MAX), (*b"mdat", BEGINNING_BYTES * 3 / 4)]);
+        let mut at = 0_u64;
+        let mut wanted = vec![(*b"moov", u64::MAX), (*b"mdat", BEGINNING_BYTES * 3 / 4)];
         for _ in 0..BOXES_MAX {
             if let Some(header) = self.missing_range(at, 16) {
                 return Some(header);
@@ -170,8 +172,8 @@ mod tests {
                 Command::new("ffmpeg").args(words.split(' ')).current_dir(&folder).status().expect("runs").success()
             );
             let bytes = std::fs::read(folder.path().join(name)).expect("reads");
-            let (some, all) =
-                (load_thumbnail_bytes(&bytes).await.expect(name), load_thumbnail_bytes(&bytes).await.expect(name));
+            let some = load_thumbnail_bytes(&bytes).await.expect(name);
+            let all = load_thumbnail_bytes(&bytes).await.expect(name);
             all.file.write_all_at(&bytes, 0).expect("writes");
             let read_bytes: u64 = some.parts.iter().map(|part| part.end - part.start).sum();
             assert!(

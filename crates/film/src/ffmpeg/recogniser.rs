@@ -36,7 +36,8 @@ impl Film<'_> {
         end: Option<Offset>,
         folder: &Path,
     ) -> Result<Speech, Failure> {
-        let (start, tracks) = (start.unwrap_or_default(), &self.streams.tracks);
+        let start = start.unwrap_or_default();
+        let tracks = &self.streams.tracks;
         if end.is_some_and(|end| end <= start) {
             return Err(Failure::usage(msg!("clip-end-not-after-start")));
         }
@@ -60,10 +61,8 @@ impl Film<'_> {
             sound::audio_sync_filters(""),
             start.micros()
         );
-        let (input, output) = (
-            format!("-y {}", plan.input),
-            format!("{} -af {timed} -ac 1 -ar 16000 -f wav", plan.input_and_map_options()),
-        );
+        let input = format!("-y {}", plan.input);
+        let output = format!("{} -af {timed} -ac 1 -ar 16000 -f wav", plan.input_and_map_options());
         let sounds = tempfile::tempdir_in(&folder).map_err(Failure::file_error_mapper("write", &folder))?;
         self.write_uniform_sound_files(&plan, sounds.path()).await?;
         Job { to: Some(file.path()), scripts: Some(sounds.path()), ..self.new_ffmpeg_job(&input, &output) }
@@ -79,9 +78,10 @@ impl Speech {
     pub async fn recognise(&self, reporter: &dyn Reporter) -> Result<Transcript, Failure> {
         let failed = |error: Message| Assistant::Recogniser.to_failure(error);
         let mut child = Assistant::Recogniser.start([self.file.path()], Stdio::null(), Some(self.file.path()))?;
-        let (bar, mut text) = (reporter.count("seconds", self.length_s), String::new());
-        let (output, errors) =
-            (child.stdout.take().expect("it is piped"), assistant::read_last_error_line(child.stderr.take()));
+        let bar = reporter.count("seconds", self.length_s);
+        let mut text = String::new();
+        let output = child.stdout.take().expect("it is piped");
+        let errors = assistant::read_last_error_line(child.stderr.take());
         let read = async {
             let mut lines = BufReader::new(output.take(BYTES_MAX + 1)).lines();
             while let Some(line) = lines.next_line().await? {

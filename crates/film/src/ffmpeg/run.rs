@@ -62,9 +62,11 @@ impl<'a> Job<'a> {
 
     /// Gives each line of its output to `each`, and answers whether it reported errors that it survived.
     pub(super) async fn run_with_line_callback(&self, mut each: impl FnMut(&str)) -> Result<bool, Failure> {
-        let (program, mut command) = (self.program, confine::command_with_clean_env(self.program));
+        let program = self.program;
+        let mut command = confine::command_with_clean_env(self.program);
         let installed = InstalledFfmpeg::find().await?;
-        let (input, output) = (installed.translate_options(self.input)?, installed.translate_options(self.output)?);
+        let input = installed.translate_options(self.input)?;
+        let output = installed.translate_options(self.output)?;
         command
             .args(["-v", "error", "-protocol_whitelist", "file", "-format_whitelist", FORMATS])
             .args(input.split_terminator(' '))
@@ -85,7 +87,8 @@ impl<'a> Job<'a> {
         };
         let mut is_cut = false;
         let errors = async {
-            let (mut first, mut lines) = (Vec::new(), BufReader::new(stderr).split(b'\n'));
+            let mut first = Vec::new();
+            let mut lines = BufReader::new(stderr).split(b'\n');
             while let Some(line) = lines.next_segment().await? {
                 if WRITE_ERRORS.iter().any(|error| line.starts_with(error.as_bytes())) {
                     (first, is_cut) = (line, true);
@@ -148,7 +151,8 @@ impl Micros {
 
 impl fmt::Display for Micros {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (sign, size) = (if self.0 < 0 { "-" } else { "" }, self.0.unsigned_abs());
+        let sign = if self.0 < 0 { "-" } else { "" };
+        let size = self.0.unsigned_abs();
         write!(f, "{sign}{}.{:06}", size / 1_000_000, size % 1_000_000)
     }
 }

@@ -29,7 +29,8 @@ impl Heard {
     pub(super) async fn measure(job: Job<'_>, tracks: &Tracks, track: &Track, filter: &str) -> Result<Self, Failure> {
         let input = format!("{}{} -copyts", tracks.input_options(true), late::probing_options_for_tracks([track]));
         let listed = "asettb=AVTB,ametadata=add:k:1,ametadata=print:file=-";
-        let (output, mut heard) = (format!("-map 0:{} -af {filter}{listed} -f null -", track.index), Self::default());
+        let output = format!("-map 0:{} -af {filter}{listed} -f null -", track.index);
+        let mut heard = Self::default();
         let note = |line: &str| {
             let mut numbers = line.split_whitespace().map(|word| word.split_once(':')?.1.parse::<i64>().ok());
             let (Some(Some(frame)), Some(Some(at))) = (numbers.next(), numbers.next()) else { return };

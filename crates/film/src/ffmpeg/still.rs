@@ -12,7 +12,8 @@ use super::{Film, HALF_A_MILLISECOND, Offset, Plan, run::Micros};
 impl Film<'_> {
     /// Finds the picture that a player shows at a position: the last that begins by then, or else the first of all.
     pub(super) async fn plan_still(&self, at: Offset) -> Result<Plan<'_>, Failure> {
-        let (plan, tracks) = (self.base_plan_of_playable_tracks(Method::Still).await?, &self.streams.tracks);
+        let plan = self.base_plan_of_playable_tracks(Method::Still).await?;
+        let tracks = &self.streams.tracks;
         let picture = tracks.chosen_picture().ok_or_else(|| Failure::failed(msg!("derive-no-picture")))?;
         let wanted = self.timestamp_of_position(at) + HALF_A_MILLISECOND;
         let keys = self.streams.key_frames_up_to(wanted);
@@ -30,7 +31,8 @@ impl Film<'_> {
             picture.index, until.0
         );
         for seek in seek.into_iter().chain([String::new()]) {
-            let (input, mut found) = (format!("{}{seek}", plan.input), None);
+            let input = format!("{}{seek}", plan.input);
+            let mut found = None;
             let note = |line: &str| {
                 let shown = line.split(',').nth(2).and_then(|pts| pts.trim().parse().ok()).map(Micros);
                 found = shown.filter(|shown| *shown <= wanted || (found.is_none() && seek.is_empty())).or(found);
@@ -50,7 +52,8 @@ impl Film<'_> {
                 "-map 0:{} -frames:v 1 -vf {filters} -fps_mode passthrough -c:v png -f image2pipe",
                 picture.index
             );
-            let (number, count) = (tracks.chosen_track_numbers().picture.unwrap_or(1), tracks.pictures.len());
+            let number = tracks.chosen_track_numbers().picture.unwrap_or(1);
+            let count = tracks.pictures.len();
             let notes = [
                 (at != shown).then(|| msg!("derive-frame-is-elsewhere", asked = at, shown)),
                 (count > 1).then(|| msg!("derive-still-of-one-track", number, count)),
@@ -74,8 +77,8 @@ impl Film<'_> {
         let listed =
             Command::new(programs::find_or_bundled_path("fc-list")).args(["-f", "%{file}\n", ":lang=zh-cn"]).output();
         let fonts = listed.map(|listed| String::from_utf8_lossy(&listed.stdout).into_owned()).unwrap_or_default();
-        let (is_chinese, finds_fonts) =
-            (!fonts.is_empty(), self.ffmpeg.has_library("libfontconfig") || self.ffmpeg.has_library("fontconfig"));
+        let is_chinese = !fonts.is_empty();
+        let finds_fonts = self.ffmpeg.has_library("libfontconfig") || self.ffmpeg.has_library("fontconfig");
         let is_plain = |path: &&str| path.chars().all(|it| it.is_ascii_alphanumeric() || "/._-".contains(it));
         let font = match fonts.lines().filter(is_plain).min() {
             Some(path) if !finds_fonts => format!("fontfile={path}:"),

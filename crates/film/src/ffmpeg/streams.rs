@@ -64,7 +64,8 @@ impl Streams {
             tracks.packet_timestamp_option(),
             late::probing_options_for_tracks(tracks.pictures.iter().chain(&tracks.sounds))
         );
-        let (output, mut last) = (format!("-select_streams {selected} {PACKETS}:format=nb_streams"), None);
+        let output = format!("-select_streams {selected} {PACKETS}:format=nb_streams");
+        let mut last = None;
         let has_timeline = !tracks.is_raw_video_stream();
         let mut streams = Self { tracks, leading, keys: Vec::new(), positions: BTreeMap::new(), has_timeline };
         let note = |line: &str| {
@@ -147,8 +148,8 @@ pub(super) async fn probe_tracks(path: &Path, depth: SearchDepth) -> Result<Trac
             .map_err(Failure::file_error_mapper("read", path))
     };
     let ffprobe = |input: String| async move {
-        let (job, mut json) =
-            (Job { program: "ffprobe", input: &input, output: tracks::ENTRIES, ..Job::for_file(path) }, Vec::new());
+        let job = Job { program: "ffprobe", input: &input, output: tracks::ENTRIES, ..Job::for_file(path) };
+        let mut json = Vec::new();
         job.run_with_line_callback(|line| json.extend(line.bytes())).await?;
         Ok(json)
     };
@@ -159,7 +160,9 @@ impl Packet {
     pub(super) fn parse(line: &str) -> Option<Self> {
         let mut fields = line.split(',');
         let track = fields.next()?.parse().ok()?;
-        let (shown, stored, flags) = (Micros::parse(fields.next()?), Micros::parse(fields.next()?), fields.next()?);
+        let shown = Micros::parse(fields.next()?);
+        let stored = Micros::parse(fields.next()?);
+        let flags = fields.next()?;
         let at = Key { shown: shown.or(stored)?, stored: stored.or(shown)? };
         Some(Self { track, at, is_key: flags.contains('K'), is_shown: !flags.contains('D') })
     }

@@ -62,10 +62,9 @@ fn write_test_film(file: &Path, pauses: bool, options: &str) {
 /// The time that each picture says, with the position at which a player shows it.
 async fn picture_times_and_positions(file: &Path) -> Vec<(u32, u32)> {
     // A still has no timeline.
-    let (zero, name) = (
-        Streams::probe(file, TrackChoice::default()).await.map(|streams| streams.tracks.zero).unwrap_or_default(),
-        file.display(),
-    );
+    let zero =
+        Streams::probe(file, TrackChoice::default()).await.map(|streams| streams.tracks.zero).unwrap_or_default();
+    let name = file.display();
     let each = format!("-copyts -i {name} -an -fps_mode passthrough -enc_time_base 1:1000000");
     let listed = String::from_utf8(run_ffmpeg(&format!("{each} -f framecrc -"))).expect("text");
     let positions = listed.lines().filter_map(|line| line.split(',').nth(2)?.trim().parse().ok());
@@ -87,7 +86,8 @@ async fn second_encoded_in_sound(file: &Path, at_ms: u32) -> usize {
 
 #[tokio::test]
 async fn every_still_clip_and_playable_copy_shows_the_time_that_it_states() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
     for (name, pauses, options) in [
         ("paused.ts", true, format!("{H264} -bf 2 -c:a aac")),
         ("paused.mp4", true, format!("{H264} -bf 2 -c:a aac")),
@@ -95,13 +95,12 @@ async fn every_still_clip_and_playable_copy_shows_the_time_that_it_states() {
         ("plain.avi", false, format!("{H264} -c:a pcm_s16le")),
         ("plain.mpg", false, "-c:v mpeg2video -q:v 2 -bf 2 -g 15 -c:a mp2".to_owned()),
     ] {
-        let (path, made) = (folder.path().join(name), folder.path().join(name.replace('.', "-")));
+        let path = folder.path().join(name);
+        let made = folder.path().join(name.replace('.', "-"));
         std::fs::create_dir(&made).expect("a folder");
         write_test_film(&path, pauses, &options);
-        let (original, film) = (
-            picture_times_and_positions(&path).await,
-            Film::open(&path, &item, TrackChoice::default()).await.expect("opens"),
-        );
+        let original = picture_times_and_positions(&path).await;
+        let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
         let position_of =
             |said: u32| original.iter().find(|picture| picture.0 == said).expect("it is of the original").1;
         let make = async |work| film.make_derived(&Quiet, work, &made).await.expect(name);
@@ -121,7 +120,8 @@ async fn every_still_clip_and_playable_copy_shows_the_time_that_it_states() {
             (DerivationKind::Playable, 200, 29_900),
         ] {
             let DerivedFile { file, part, .. } = make(work).await;
-            let ((start, end), shown) = (part.expect("a part"), picture_times_and_positions(&file).await);
+            let (start, end) = part.expect("a part");
+            let shown = picture_times_and_positions(&file).await;
             assert!(start.0 <= from && end.0 + FRAME_MS >= to && end.0 < to + 600, "{name} {work:?}: {start} to {end}");
             let wanted = original.iter().filter(|picture| (from..to).contains(&picture.1));
             assert!(
@@ -146,7 +146,8 @@ async fn every_still_clip_and_playable_copy_shows_the_time_that_it_states() {
 
 #[tokio::test]
 async fn a_clip_of_sound_that_starts_in_a_pause_states_what_it_holds() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
     let path = folder.path().join("sound.ts");
     write_test_film(&path, true, "-vn -c:a aac");
     let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
@@ -159,7 +160,8 @@ async fn a_clip_of_sound_that_starts_in_a_pause_states_what_it_holds() {
 
 #[tokio::test]
 async fn shape_and_tracks_stay_and_what_cannot_be_done_is_refused_with_its_cause() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
     let at = |name: &str| folder.path().join(name);
     let flat = at("flat.mov").display().to_string();
     run_ffmpeg(&format!(
@@ -207,10 +209,12 @@ async fn shape_and_tracks_stay_and_what_cannot_be_done_is_refused_with_its_cause
 /// Two films differ only inside a moving box and a stretch of sound. Their masked copies are the same, bit for bit.
 #[tokio::test]
 async fn no_masked_pixel_no_muted_sample_and_no_other_track_survives() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
     let boxes = vec!["1@10,20,25,50 3@60,40,25,50".parse().expect("a box")];
     let mask = Mask { boxes, muted: vec!["1.5-2.5".parse().expect("a stretch")], ..Mask::default() };
-    let (words, mut copies) = (folder.path().join("words.srt"), Vec::new());
+    let words = folder.path().join("words.srt");
+    let mut copies = Vec::new();
     std::fs::write(&words, "1\n00:00:01,000 --> 00:00:02,000\nSECRET\n").expect("writes");
     for secret in [40, 220] {
         let inside = "between(T,1,3)*between(X/W,.1+(T-1)/4,.35+(T-1)/4)*between(Y/H,.2+(T-1)/10,.7+(T-1)/10)";
@@ -283,7 +287,8 @@ async fn probe(file: &Path) -> viewing::ProbedFile {
 #[tokio::test]
 async fn a_conversion_and_a_thumbnail_show_at_each_position_what_a_still_shows() {
     let folder = tempfile::tempdir().expect("a folder");
-    let (converted, thumbnail) = (folder.path().join("converted.mp4"), folder.path().join("thumbnail.jpg"));
+    let converted = folder.path().join("converted.mp4");
+    let thumbnail = folder.path().join("thumbnail.jpg");
     for (name, pauses, options) in [
         ("paused.ts", true, format!("{H264} -g 40 -bf 2 -c:a aac")),
         ("paused.mp4", true, format!("{H264} -bf 2 -c:a aac")),
@@ -326,8 +331,10 @@ async fn a_conversion_and_a_thumbnail_show_at_each_position_what_a_still_shows()
 
 #[tokio::test]
 async fn a_box_covers_the_picture_that_is_on_the_screen_and_is_refused_in_a_pause() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
-    let (slow, paused) = (folder.path().join("slow.mp4"), folder.path().join("paused.ts"));
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
+    let slow = folder.path().join("slow.mp4");
+    let paused = folder.path().join("paused.ts");
     let whole = |from, to| {
         let boxes = vec![format!("{from}@0,0,100,100 {to}@0,0,100,100").parse().expect("a box")];
         Mask { boxes, ..Mask::default() }
@@ -341,7 +348,8 @@ async fn a_box_covers_the_picture_that_is_on_the_screen_and_is_refused_in_a_paus
     film.check_requested_positions(DerivationKind::Masked(&whole(4.5, 8.5))).expect("it fits");
 
     run_ffmpeg(&format!("-f lavfi -i color=white:s=96x64:r=1:d=4 {H264} {}", slow.display()));
-    let (film, mask) = (Film::open(&slow, &item, TrackChoice::default()).await.expect("opens"), whole(1.5, 1.7));
+    let film = Film::open(&slow, &item, TrackChoice::default()).await.expect("opens");
+    let mask = whole(1.5, 1.7);
     film.check_requested_positions(DerivationKind::Masked(&mask)).expect("it fits");
     let copy = film.make_derived(&Quiet, DerivationKind::Masked(&mask), folder.path()).await.expect("a copy").file;
     let greys =
@@ -351,8 +359,10 @@ async fn a_box_covers_the_picture_that_is_on_the_screen_and_is_refused_in_a_paus
 
 #[tokio::test]
 async fn a_result_that_is_not_whole_is_refused() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
-    let (path, work) = (folder.path().join("film.mp4"), DerivationKind::Still(Offset(0)));
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
+    let path = folder.path().join("film.mp4");
+    let work = DerivationKind::Still(Offset(0));
     run_ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=10:d=1 {H264} {}", path.display()));
     let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
     let to_full_disk = Job { to: Some(Path::new("/dev/full")), ..film.new_ffmpeg_job("-y", "-c copy -f matroska") }
@@ -367,8 +377,10 @@ async fn a_result_that_is_not_whole_is_refused() {
 
 #[tokio::test]
 async fn a_result_with_another_track_or_with_sound_out_of_step_is_refused() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
-    let (path, result) = (folder.path().join("film.mp4"), folder.path().join("result.mp4"));
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
+    let path = folder.path().join("film.mp4");
+    let result = folder.path().join("result.mp4");
     run_ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=10 -f lavfi -i sine -t 4 {H264} {}", path.display()));
     let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
     let plan = film.plan_playable_copy().await.expect("a plan");
@@ -391,7 +403,8 @@ async fn a_result_with_another_track_or_with_sound_out_of_step_is_refused() {
 
 #[tokio::test]
 async fn a_masked_copy_holds_the_chosen_camera_and_part_and_a_box_may_have_thousands_of_keys() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
     let path = folder.path().join("two.mp4");
     let rear = "color=gray:s=160x90:r=25[b];color=white:s=16x16:r=25[t];[b][t]overlay='70+60*sin(3*t)':40[out0]";
     run_ffmpeg(&format!(
@@ -400,7 +413,8 @@ async fn a_masked_copy_holds_the_chosen_camera_and_part_and_a_box_may_have_thous
     ));
     let key = |at: f64| format!("{at:.2}@{:.2},44,10,18", (69.0 + 60.0 * (3.0 * at).sin()) / 1.6);
     let keys: Vec<_> = (200..=2600).map(|step| key(f64::from(step) / 100.0)).collect();
-    let (start, end) = (Some(Offset(2000)), Some(Offset(26_000)));
+    let start = Some(Offset(2000));
+    let end = Some(Offset(26_000));
     let mask = Mask { boxes: vec![keys.join(" ").parse().expect("a box")], muted: Vec::new(), start, end };
     let open = async |number| Film::open(&path, &item, TrackChoice { picture: Some(number), sound: None }).await;
     assert!(open(3).await.is_err_and(|why| why.render(Lang::En).contains("no picture track 3")));
@@ -421,7 +435,8 @@ async fn a_masked_copy_holds_the_chosen_camera_and_part_and_a_box_may_have_thous
 
 #[tokio::test]
 async fn red_stays_red_in_a_still_and_a_conversion_of_hlg_and_of_pq() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
     for transfer in ["arib-std-b67", "smpte2084"] {
         let path = folder.path().join(format!("{transfer}.mkv"));
         let wide =
@@ -447,7 +462,8 @@ async fn red_stays_red_in_a_still_and_a_conversion_of_hlg_and_of_pq() {
 
 #[tokio::test]
 async fn a_box_covers_what_the_header_leaves_out_and_a_frame_that_asks_to_be_turned() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
     let path = folder.path().join("stale.mkv");
     let top = "color=black:s=96x64:r=10:d=6,drawbox=0:0:iw:ih/4:white:fill";
     let turned = "-bsf:v h264_metadata=display_orientation=insert:rotate=180";
@@ -457,8 +473,8 @@ async fn a_box_covers_what_the_header_leaves_out_and_a_frame_that_asks_to_be_tur
     bytes[duration..][..8].copy_from_slice(&2000_f64.to_be_bytes());
     std::fs::write(&path, bytes).expect("writes");
 
-    let (film, mut probed) =
-        (Film::open(&path, &item, TrackChoice::default()).await.expect("opens"), probe(&path).await);
+    let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
+    let mut probed = probe(&path).await;
     let last_s = film.last_frame_start_seconds().await.expect("is measured");
     assert!(
         probed.extend_to_measured_length(last_s)
@@ -474,7 +490,8 @@ async fn a_box_covers_what_the_header_leaves_out_and_a_frame_that_asks_to_be_tur
 
 #[tokio::test]
 async fn a_slow_silent_film_with_reordered_pictures_is_clipped_and_masked() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
     let path = folder.path().join("slow.mp4");
     run_ffmpeg(&format!(
         "-f lavfi -i color=s=96x64:r=1:d=12 {H264} -x264-params bframes=3:b-adapt=0 {}",
@@ -491,7 +508,8 @@ async fn a_slow_silent_film_with_reordered_pictures_is_clipped_and_masked() {
 
 #[tokio::test]
 async fn a_box_may_move_for_half_an_hour() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
     let path = folder.path().join("long.mp4");
     run_ffmpeg(&format!("-f lavfi -i color=white:s=32x16:r=5:d=1800 {H264} {}", path.display()));
     let mask = Mask { boxes: vec!["0@0,0,20,100 1800@80,0,20,100".parse().expect("a box")], ..Mask::default() };

@@ -235,8 +235,8 @@ impl Track {
     fn from_probe(said: &Value, mapped: Option<String>) -> Self {
         // ffprobe knows these only once a decoder has opened.
         let decodes = |format: &str, size: &str| said[format].is_string() && said[size].as_u64() > Some(0);
-        let (found, decodes) =
-            (json_str_or_empty(&said["codec_name"]), decodes("pix_fmt", "width") || decodes("sample_fmt", "channels"));
+        let found = json_str_or_empty(&said["codec_name"]);
+        let decodes = decodes("pix_fmt", "width") || decodes("sample_fmt", "channels");
         let is_guess = !decodes || ["mp2", "mp3"].contains(&found);
         let mapped = mapped.filter(|codec| is_guess && ![found, "mp2", "mp3", "unknown"].contains(&codec.as_str()));
         Self {
@@ -292,7 +292,8 @@ impl Track {
         const TONES: &str = "zscale=t=linear:npl=203,format=gbrpf32le,zscale=p=bt709,tonemap=mobius:desat=0,\
             zscale=t=bt709:m=bt709:r=tv,format=yuv420p";
         let or = |entry, usual| Some(self.ffprobe_field(entry)).filter(|said| said.starts_with("bt")).unwrap_or(usual);
-        let (matrix, primaries) = (or("color_space", "bt2020nc"), or("color_primaries", "bt2020"));
+        let matrix = or("color_space", "bt2020nc");
+        let primaries = or("color_primaries", "bt2020");
         match (self.ffprobe_field("color_transfer"), self.ffprobe_field("color_primaries")) {
             (curve @ ("smpte2084" | "arib-std-b67"), _) => {
                 format!(

@@ -89,7 +89,8 @@ impl SessionItem<'_> {
     pub async fn probe(&self, depth: SearchDepth) -> Result<ProbedFile, Failure> {
         let item = parse_fixed_bytes("item_id", &self.granted.item_id)?;
         let read = |range: Range<u64>| async move {
-            let (mut reading, mut bytes) = (self.client.range_reader(self.session, item, range), Vec::new());
+            let mut reading = self.client.range_reader(self.session, item, range);
+            let mut bytes = Vec::new();
             while let Some(piece) = reading.next().await? {
                 bytes.extend_from_slice(&piece);
             }
@@ -171,7 +172,8 @@ impl SessionItem<'_> {
     }
 
     pub(super) async fn start_program(&self, program: &str, options: Options) -> Result<Running, Failure> {
-        let (item, log) = (parse_fixed_bytes("item_id", &self.granted.item_id)?, Arc::new(Log::default()));
+        let item = parse_fixed_bytes("item_id", &self.granted.item_id)?;
+        let log = Arc::new(Log::default());
         let server = Server::bind(self.client.clone(), self.session, item, self.granted, Arc::<Log>::clone(&log));
         Running::start(program, options, server.await?, log).await
     }
@@ -372,8 +374,9 @@ impl ProbedFile {
         F: Future<Output = Result<Vec<u8>, Failure>>,
     {
         let from = self.timestamp_of_position(from_s);
-        let (mut picture, mut sound, mut ends) =
-            (self.tracks.chosen_picture(), self.tracks.chosen_sound(), (String::new(), String::new()));
+        let mut picture = self.tracks.chosen_picture();
+        let mut sound = self.tracks.chosen_sound();
+        let mut ends = (String::new(), String::new());
         if let Some(length_s) =
             self.conversion_split_second().map(|joint_s| joint_s - from_s).filter(|length_s| *length_s > 1.0)
         {
@@ -398,7 +401,8 @@ impl ProbedFile {
     where
         F: Future<Output = Result<Vec<u8>, Failure>>,
     {
-        let (at, size) = (self.timestamp_of_position(at_s), format!("scale='min({width},iw)':"));
+        let at = self.timestamp_of_position(at_s);
+        let size = format!("scale='min({width},iw)':");
         let (input, filters) = if self.is_still {
             (String::new(), format!("-vf {size}-1"))
         } else {
@@ -476,8 +480,8 @@ impl ProbedFile {
         F: Future<Output = Result<Vec<u8>, Failure>>,
     {
         let leading = self.tracks.chosen_picture().or_else(|| self.tracks.chosen_sound());
-        let (whole, track) =
-            (self.input_options() + &late::probing_options_for_tracks(leading), leading.map_or(0, |track| track.index));
+        let whole = self.input_options() + &late::probing_options_for_tracks(leading);
+        let track = leading.map_or(0, |track| track.index);
         // MPEG-PS times only some pictures, and after a seek the others are wrong until the next that it does.
         let wanted = wanted - Micros(if self.tracks.format == "mpeg" { 2_000_000 } else { 0 });
         for lead_s in LEADS_S {

@@ -9,7 +9,8 @@ const MARKUP_BYTES_MAX: usize = 256;
 
 /// Each speaker in turn, with their words. Words outside any voice have none.
 pub(super) fn split_by_speaker(text: &str) -> Vec<(String, String)> {
-    let (mut turns, mut rest) = (vec![(String::new(), String::new())], text);
+    let mut turns = vec![(String::new(), String::new())];
+    let mut rest = text;
     while let Some(next) = rest.chars().next() {
         let words = &mut turns.last_mut().expect("it begins with one").1;
         let enclosed = |end: u8| Some(&rest[1..rest.bytes().take(MARKUP_BYTES_MAX).position(|byte| byte == end)?]);

@@ -54,9 +54,11 @@ async fn interruption_values(
     gaps: &[Gap],
 ) -> Result<FieldValues, FormError> {
     let never_resumed = gaps.iter().any(|gap| gap.closed_by == Some(entry.record_seq) && gap.before_item_id.is_empty());
-    let (mut voice_note, mut printed_voice_note) = (String::new(), String::new());
+    let mut voice_note = String::new();
+    let mut printed_voice_note = String::new();
     if !entry.voice_note_item_id.is_empty() {
-        let (id, offset) = (&entry.voice_note_item_id, format_duration(entry.voice_note_offset_ms));
+        let id = &entry.voice_note_item_id;
+        let offset = format_duration(entry.voice_note_offset_ms);
         voice_note = format!("{} 的 {offset} 处", fetch_file_name_and_id_text(reader, id).await?);
         printed_voice_note = format!("《{}》的 {offset} 处", items::fetch_item_mention(reader, id).await?.printed);
     }

@@ -14,7 +14,8 @@ pub(super) async fn fetch_form_facts(reader: &mut Reader<'_>, id: &str) -> Resul
         Err(_) => InspectionRef { draw_id: id.to_owned(), ..Default::default() },
     };
     let sheet = Box::pin(reader.client.fetch_sheet(inspection)).await?;
-    let (mut rows, mut unit) = (Vec::new(), None);
+    let mut rows = Vec::new();
+    let mut unit = None;
     for line in &sheet.lines {
         let mut row = items::fetch_item_cells(reader, &line.item_id).await?.unwrap_or_default();
         unit = unit.or_else(|| row.remove("unit"));

@@ -72,7 +72,8 @@ pub(super) async fn fetch_case_facts(reader: &mut Reader<'_>, id: &str) -> Resul
         build_item_rows(reader, keep_only_recordings(fetch_hits_and_gone_ids(reader, &ids).await?.0), Some(&case))
             .await?;
     for binding in bound.iter().filter(|binding| !binding.proposed_correction_id.is_empty()) {
-        let (item, correction) = (hex::encode(&binding.item_id), &binding.proposed_correction_id);
+        let item = hex::encode(&binding.item_id);
+        let correction = &binding.proposed_correction_id;
         if let Some(row) = facts.rows.iter().find(|row| row["item"] == item) {
             facts.notes.push(format!("序号 {} 的案件关联已提出更正（{correction}），尚未生效。", row["seq"]));
         }
@@ -274,7 +275,8 @@ fn keep_only_recordings(mut hits: Vec<Hit>) -> Vec<Hit> {
 
 /// A search tells more of an item than the catalogue: its cases, officers and corrected time. Those that are gone come second.
 async fn fetch_hits_and_gone_ids(reader: &Reader<'_>, ids: &[Bytes]) -> Result<(Vec<Hit>, Vec<Bytes>), FormError> {
-    let (mut hits, mut gone) = (Vec::new(), Vec::new());
+    let mut hits = Vec::new();
+    let mut gone = Vec::new();
     for id in ids {
         hits.push(match reader.client.fetch_search_hit(id).await? {
             Some(hit) => hit,
@@ -305,7 +307,8 @@ async fn build_item_rows(
         (hit.item.as_ref().is_some_and(|item| item.device_id == DeviceId::DESK), hit.started_unix_ms)
     });
     let devices = reader.call(ListDevicesRequest {}).await?.devices;
-    let (mut rows, mut reports) = (Vec::new(), BTreeMap::new());
+    let mut rows = Vec::new();
+    let mut reports = BTreeMap::new();
     for mut hit in hits {
         let mut item = convert::require_field("item", hit.item.take())?;
         // An earlier release names only the activity that an item was sent with.
@@ -379,7 +382,8 @@ fn build_item_row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&D
         } else {
             ""
         };
-    let (id, is_desk) = (hex::encode(&item.item_id), item.device_id == DeviceId::DESK);
+    let id = hex::encode(&item.item_id);
+    let is_desk = item.device_id == DeviceId::DESK;
     let ending = item.file_name.rsplit_once('.').map_or("", |(_, ending)| ending);
     let ending = if has(Finding::TypesDisagree) { text_or(&media.container, ending) } else { ending };
     let recorder = describe_recorder(item, &possible_recorders(item, hit));

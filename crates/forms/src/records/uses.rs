@@ -34,10 +34,12 @@ pub(super) async fn fetch_form_facts(
     if let Some(own) = facts.agency.forms.get_mut("view_register") {
         own.title = Kind::ViewRegister.title().to_owned();
     }
-    let (mut lines, (from_unix_ms, to_unix_ms)) = (Vec::new(), about.period_bounds_ms());
+    let mut lines = Vec::new();
+    let (from_unix_ms, to_unix_ms) = about.period_bounds_ms();
     let acts: &[&str] = if kind == Kind::ViewRegister { &["view"] } else { &["transfer", "provide"] };
     for act in acts {
-        let (unit_id, act) = (facts.unit.clone(), (*act).to_owned());
+        let unit_id = facts.unit.clone();
+        let act = (*act).to_owned();
         lines.extend(
             reader.list_all(ListUsesRequest { unit_id, act, from_unix_ms, to_unix_ms, ..Default::default() }).await?,
         );
@@ -91,7 +93,8 @@ async fn package_values(reader: &Reader<'_>, line: &Use) -> Result<FieldValues, 
     }
     packages.sort_by_key(|package| package.record_seq);
     packages.dedup_by_key(|package| package.record_seq);
-    let (mut numbers, mut receipts) = (Vec::new(), Vec::new());
+    let mut numbers = Vec::new();
+    let mut receipts = Vec::new();
     for package in &packages {
         let part = format!("{}/{}", package.bag, package.bags);
         numbers.push(format!("{} {part}\n{}", package.request_id, hex::encode(&package.digest)));
@@ -137,7 +140,8 @@ async fn summarise_shown_items(
 
 fn line_values(reader: &Reader<'_>, line: &Use, registered: &FieldValues) -> FieldValues {
     let approvers = line.approvers.iter().map(|one| one.rsplit_once(" (").map_or(one.as_str(), |(name, _)| name));
-    let (org, person) = (reader.unit_name(first_filled(registered, &RECEIVING_ORG)), first_filled(registered, &VIEWER));
+    let org = reader.unit_name(first_filled(registered, &RECEIVING_ORG));
+    let person = first_filled(registered, &VIEWER);
     values! {
         viewer_org: org,
         receiving_org: org,

@@ -13,7 +13,8 @@ const ENCLOSURES: [(&str, &str); 5] = [("\"\"\"", "\"\"\""), ("'''", "'''"), ("\
 
 /// The text with plain spaces. A look-alike sign is refused, because nobody can tell where a value in curly quotes ends.
 pub(super) fn normalise_toml(text: &str) -> Result<String, Message> {
-    let (mut plain, mut rest) = (String::with_capacity(text.len()), text);
+    let mut plain = String::with_capacity(text.len());
+    let mut rest = text;
     while let Some(next) = rest.chars().next() {
         let line = || plain.matches('\n').count() + 1;
         if let Some((open, close)) = ENCLOSURES.into_iter().find(|(open, _)| rest.starts_with(open)) {

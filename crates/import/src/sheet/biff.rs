@@ -67,9 +67,14 @@ pub(super) struct Bytes<'a>(pub(super) &'a [u8]);
 
 /// None if the stream is damaged.
 pub(super) fn read_links_formats_and_size(stream: &[u8]) -> Option<Outline> {
-    let (mut rest, mut outline, mut globals) = (Bytes(stream), Outline::default(), Globals::default());
-    let (mut starts, mut formats, mut styles) = (Vec::new(), BTreeSet::new(), Vec::new());
-    let (mut worded, mut fonts) = (BTreeSet::new(), Vec::new());
+    let mut rest = Bytes(stream);
+    let mut outline = Outline::default();
+    let mut globals = Globals::default();
+    let mut starts = Vec::new();
+    let mut formats = BTreeSet::new();
+    let mut styles = Vec::new();
+    let mut worded = BTreeSet::new();
+    let mut fonts = Vec::new();
     loop {
         match rest.read_record()? {
             (EOF, _) => break,
@@ -119,8 +124,11 @@ pub(super) fn read_links_formats_and_size(stream: &[u8]) -> Option<Outline> {
 impl Globals {
     fn read_sheet_links_and_formats(&self, rest: &mut Bytes<'_>, memory_bytes: &mut usize) -> Option<Sheet> {
         rest.read_record().filter(|(kind, _)| *kind == BOF)?;
-        let (mut sheet, mut depth) = (Sheet::default(), 1);
-        let (mut formula_count, mut formula_bytes, mut longest_shared) = (0, 0, 0);
+        let mut sheet = Sheet::default();
+        let mut depth = 1;
+        let mut formula_count = 0;
+        let mut formula_bytes = 0;
+        let mut longest_shared = 0;
         while depth > 0 {
             let (kind, mut data) = rest.read_record()?;
             if kind == FORMULA {
@@ -132,8 +140,8 @@ impl Globals {
                 // A chart in the sheet.
                 _ if depth > 1 => {}
                 LABEL_SST | LABEL | RICH_LABEL => {
-                    let (at, style) =
-                        ((data.read_u16()?.into(), data.read_u16()?.into()), usize::from(data.read_u16()?));
+                    let at = (data.read_u16()?.into(), data.read_u16()?.into());
+                    let style = usize::from(data.read_u16()?);
                     let (length, is_struck) =
                         if kind == LABEL_SST { *self.texts.get(data.read_u32_length()?)? } else { (0, false) };
                     *memory_bytes += 3 * usize::from(length);
@@ -141,7 +149,8 @@ impl Globals {
                 }
                 SHARED_FORMULA | ARRAY => longest_shared = data.0.len().max(longest_shared),
                 NUMBER | RK | MUL_RK | FORMULA => {
-                    let (row, first) = (u32::from(data.read_u16()?), u32::from(data.read_u16()?));
+                    let row = u32::from(data.read_u16()?);
+                    let first = u32::from(data.read_u16()?);
                     let numbers = data.0.as_chunks::<6>().0.iter().take(if kind == MUL_RK { usize::MAX } else { 1 });
                     for (column, number) in (first..).zip(numbers) {
                         let style = usize::from(Bytes(number).read_u16()?);
@@ -188,7 +197,8 @@ fn read_string_lengths_and_strikes<'a>(
             let Some(more) = next() else { return Some(texts) };
             data = more;
         }
-        let (length, mut flags) = (data.read_u16()?, data.take(1)?[0]);
+        let length = data.read_u16()?;
+        let mut flags = data.take(1)?[0];
         let runs_bytes = if flags & 8 == 0 { 0 } else { 4 * usize::from(data.read_u16()?) };
         let trailer_bytes = runs_bytes + if flags & 4 == 0 { 0 } else { data.read_u32_length()? };
         let mut left = usize::from(length);
@@ -224,7 +234,8 @@ fn hyperlink_target(mut data: Bytes<'_>) -> Option<String> {
     match data.take(16)? {
         [0xe0, 0xc9, 0xea, 0x79, ..] => data.read_length_prefixed(1).map(decode_utf16),
         [0x03, 0x03, 0, 0, ..] => {
-            let (levels_up, narrow) = (u8::try_from(data.read_u16()?).ok()?, data.read_length_prefixed(1)?);
+            let levels_up = u8::try_from(data.read_u16()?).ok()?;
+            let narrow = data.read_length_prefixed(1)?;
             let path = match data.skip(24)?.read_length_prefixed(1)?.get(6..) {
                 Some(wide) => decode_utf16(wide),
                 None => encoding_rs::GB18030.decode(narrow).0.trim_end_matches('\0').to_owned(),
@@ -242,7 +253,8 @@ pub(super) fn decode_utf16(bytes: &[u8]) -> String {
 
 impl<'a> Bytes<'a> {
     fn read_record(&mut self) -> Option<(u16, Self)> {
-        let (kind, size_bytes) = (self.read_u16()?, self.read_u16()?);
+        let kind = self.read_u16()?;
+        let size_bytes = self.read_u16()?;
         Some((kind, Self(self.take(size_bytes.into())?)))
     }
 

@@ -23,14 +23,16 @@ impl Rules {
         let first = pieces.next().unwrap_or_default();
         let rest = pieces.filter_map(|piece| Some(piece.split_once("*/")?.1));
         let sheet = [first].into_iter().chain(rest).collect::<String>().replace("<!--", "").to_lowercase();
-        let (mut depth, mut selectors) = (0_usize, "");
+        let mut depth = 0_usize;
+        let mut selectors = "";
         for piece in sheet.split_inclusive(['{', '}']) {
             if let Some(before) = piece.strip_suffix('{') {
                 selectors = if depth == 0 { before.rsplit(';').next().unwrap_or_default() } else { "" };
                 depth += 1;
                 continue;
             }
-            let (style, selectors) = (piece.replace(char::is_whitespace, ""), std::mem::take(&mut selectors));
+            let style = piece.replace(char::is_whitespace, "");
+            let selectors = std::mem::take(&mut selectors);
             let each = || selectors.split(',').map(|selector| selector.trim().to_owned());
             self.hiding.extend(each().filter(|_| hides_content(&style)));
             self.striking.extend(each().filter(|_| strikes_out(&style)));
@@ -62,7 +64,8 @@ fn selects_tag(selectors: &HashSet<String>, tag: &StartTag<()>) -> bool {
     if selectors.is_empty() || tag.name.len() > NAME_BYTES_MAX {
         return false;
     }
-    let (name, classes) = (String::from_utf8_lossy(&tag.name), lowercase_attribute(tag, "class"));
+    let name = String::from_utf8_lossy(&tag.name);
+    let classes = lowercase_attribute(tag, "class");
     let mut marks = classes
         .split_whitespace()
         .map(|class| format!(".{class}"))

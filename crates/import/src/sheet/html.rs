@@ -43,7 +43,8 @@ pub(super) fn no_table_error() -> Unread {
 
 /// Returns whether there was a row. The page adds its own style sheets to the rules.
 pub(super) fn read_tables(text: &str, rules: &mut Rules, grid: &mut Grid<'_>) -> Result<bool, Unread> {
-    let (mut page, mut emitter) = (Page { rules: std::mem::take(rules), ..Page::default() }, DefaultEmitter::default());
+    let mut page = Page { rules: std::mem::take(rules), ..Page::default() };
+    let mut emitter = DefaultEmitter::default();
     emitter.naively_switch_states(true);
     for token in Tokenizer::new_with_emitter(text, emitter) {
         match token? {
@@ -107,7 +108,8 @@ impl Page {
                 let span = |name| attribute(name).and_then(|count| count.trim().parse().ok()).unwrap_or(1_u32);
                 // A `rowspan` of 0 reaches to the end of its group of rows.
                 let rows_below = span("rowspan").checked_sub(1).unwrap_or(u32::MAX);
-                let (at, width) = ((self.row, self.column), span("colspan").max(1));
+                let at = (self.row, self.column);
+                let width = span("colspan").max(1);
                 self.column = self.column.saturating_add(width).min(COLUMNS_MAX);
                 self.taken.extend((at.1..self.column).map(|column| (column, at.0.saturating_add(rows_below))));
                 let rows_below = if width == 1 { rows_below } else { 0 };

@@ -19,7 +19,9 @@ pub(super) fn is_mhtml(head: &str) -> bool {
 }
 
 pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
-    let (parts, mut rules, mut has_table) = (Part::parse(file).split_multipart()?, Rules::default(), false);
+    let parts = Part::parse(file).split_multipart()?;
+    let mut rules = Rules::default();
+    let mut has_table = false;
     for part in parts.iter().filter(|part| part.header_starts_with("content-type", "text/css")) {
         rules.add_style_sheet(&String::from_utf8_lossy(&part.decode_body()?));
     }
@@ -52,7 +54,9 @@ impl<'a> Part<'a> {
         let Some(mark) = boundary.map(|(_, it)| format!("--{}", it.trim().trim_matches('"'))) else {
             return Ok(vec![self]);
         };
-        let (mut parts, mut start, mut at) = (Vec::new(), None, 0);
+        let mut parts = Vec::new();
+        let mut start = None;
+        let mut at = 0;
         for line in self.body.split_inclusive(|byte| *byte == b'\n') {
             if let Some(rest @ (b"" | b"--")) = line.trim_ascii_end().strip_prefix(mark.as_bytes()) {
                 parts.extend(start.replace(at + line.len()).map(|start| Self::parse(&self.body[start..at])));

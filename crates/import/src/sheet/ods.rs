@@ -36,7 +36,10 @@ struct Strikes {
 
 /// Reads the part `content.xml`.
 pub(super) fn read(content: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
-    let (mut xml, mut style, mut hidden, mut index) = (new_reader(content), None, BTreeSet::new(), 0_u32);
+    let mut xml = new_reader(content);
+    let mut style = None;
+    let mut hidden = BTreeSet::new();
+    let mut index = 0_u32;
     let mut strikes = Strikes::default();
     loop {
         match xml.read_event()? {
@@ -97,7 +100,8 @@ impl Strikes {
 
 /// The cells that are not empty. One beyond the last column is enough for the grid to refuse the file.
 fn read_row(xml: &mut Xml<'_>, strikes: &Strikes) -> Result<Vec<Found>, Unread> {
-    let (mut cells, mut column) = (Vec::new(), 0_u32);
+    let mut cells = Vec::new();
+    let mut column = 0_u32;
     loop {
         match xml.read_event()? {
             Event::Start(tag) => {
@@ -140,7 +144,8 @@ fn read_row(xml: &mut Xml<'_>, strikes: &Strikes) -> Result<Vec<Found>, Unread> 
 
 /// Reads to the end of a cell.
 fn read_shown_text(xml: &mut Xml<'_>, strikes: &Strikes) -> Result<Shown, Unread> {
-    let (mut shown, mut depth) = (Shown::default(), 0_usize);
+    let mut shown = Shown::default();
+    let mut depth = 0_usize;
     loop {
         match xml.read_event()? {
             Event::Start(tag) if BESIDE_TEXT.contains(&tag.local_name().into_inner()) => {

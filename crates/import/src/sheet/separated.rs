@@ -16,8 +16,10 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
     let mark = b"|;\t,".iter().copied().max_by_key(most).unwrap_or(b',');
     let open =
         || csv::ReaderBuilder::new().has_headers(false).flexible(true).delimiter(mark).from_reader(text.as_bytes());
-    let (mut reader, padded) = (open(), width_if_trailing_separators(open()));
-    let (mut row, mut record) = (0, csv::StringRecord::new());
+    let mut reader = open();
+    let padded = width_if_trailing_separators(open());
+    let mut row = 0;
+    let mut record = csv::StringRecord::new();
     let offset = |position: &csv::Position| usize::try_from(position.byte());
     while reader.read_record(&mut record)? {
         let written = &text[record.position().map_or(Ok(0), offset)?..offset(reader.position())?];
@@ -34,13 +36,14 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
         }
         for (column, text) in (0..).zip(&record) {
             let link = Some(text).filter(|text| text.starts_with('=')).and_then(cell::parse_hyperlink);
-            let (cell, link) =
-                (Cell::from_text(link.map_or(text, |(_, words)| words)), link.map(|(to, _)| to.to_owned()));
+            let cell = Cell::from_text(link.map_or(text, |(_, words)| words));
+            let link = link.map(|(to, _)| to.to_owned());
             grid.put_cell(Found { at: (row - 1, column), cell, link, rows_below: 0 })?;
         }
         // Nobody types a tab into a cell.
         if mark != b'\t' {
-            let (count, may_be_split) = (record.len(), has_two_filled_cells(&record));
+            let count = record.len();
+            let may_be_split = has_two_filled_cells(&record);
             grid.set_last_row_width(Width { count, is_padded: padded == Some(count) || !may_be_split, may_be_split });
         }
     }
@@ -49,7 +52,8 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
 
 /// The width of most lines, if each of them ends with a separator. Some programs write one after every cell of data.
 fn width_if_trailing_separators(reader: csv::Reader<&[u8]>) -> Option<usize> {
-    let (mut widths, mut total) = (BTreeMap::new(), 0_usize);
+    let mut widths = BTreeMap::new();
+    let mut total = 0_usize;
     for record in reader.into_records().map_while(Result::ok).filter(has_two_filled_cells) {
         let (count, is_padded) = widths.entry(record.len()).or_insert((0_usize, true));
         *is_padded &= record.iter().next_back().is_some_and(|last| last.trim().is_empty());

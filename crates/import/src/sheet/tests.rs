@@ -134,7 +134,8 @@ fn a_quote_that_is_not_closed_swallows_no_row() {
 #[test]
 fn a_formula_counts_only_with_its_stored_result() {
     let mut book = Workbook::new();
-    let (sheet, formula) = (book.add_worksheet(), || rust_xlsxwriter::Formula::new("=B9"));
+    let sheet = book.add_worksheet();
+    let formula = || rust_xlsxwriter::Formula::new("=B9");
     sheet.write(0, 0, formula()).and_then(|sheet| sheet.write(0, 1, formula().set_result("D1"))).expect("writes");
     sheet.write(0, 2, 0).expect("writes");
     assert_eq!(read_rows_as_text(&book.save_to_buffer().expect("saves")), ["1:?|D1|0"]);
@@ -142,7 +143,9 @@ fn a_formula_counts_only_with_its_stored_result() {
 
 #[test]
 fn a_small_file_cannot_ask_for_much_work_or_memory() {
-    let (mut many, mut shared, text) = (Workbook::new(), Workbook::new(), "长".repeat(300));
+    let mut many = Workbook::new();
+    let mut shared = Workbook::new();
+    let text = "长".repeat(300);
     (0..=SHEETS_MAX).for_each(|_| _ = many.add_worksheet());
     let sheet = shared.add_worksheet();
     for (row, column) in (0..500).flat_map(|row| (0..90).map(move |column| (row, column))) {
@@ -160,7 +163,8 @@ fn rows_keep_their_numbers_and_lost_texts_are_marked() {
     assert_eq!(read_rows_as_text("台账\t\n\n\na b\t3\n3.5E+11\t007".as_bytes()), expected);
 
     let mut book = Workbook::new();
-    let (sheet, day) = (book.add_worksheet(), ExcelDateTime::from_ymd(2026, 1, 3).expect("a day"));
+    let sheet = book.add_worksheet();
+    let day = ExcelDateTime::from_ymd(2026, 1, 3).expect("a day");
     sheet.merge_range(1, 0, 3, 0, "一中队", &Format::new()).expect("merges");
     sheet.write(1, 1, 1001).and_then(|sheet| sheet.write(2, 1, 3.502e17)).expect("writes");
     sheet.write_with_format(3, 1, &day, &Format::new().set_num_format("m-d")).expect("writes");
@@ -331,7 +335,9 @@ fn a_rowspan_of_zero_reaches_to_the_end_of_its_group() {
 
 #[test]
 fn text_that_a_workbook_strikes_out_is_marked() {
-    let (mut book, plain, struck) = (Workbook::new(), Format::new(), Format::new().set_font_strikethrough());
+    let mut book = Workbook::new();
+    let plain = Format::new();
+    let struck = Format::new().set_font_strikethrough();
     let sheet = book.add_worksheet().write_with_format(0, 0, "A1", &struck).expect("writes");
     sheet.write_rich_string(0, 1, &[(&struck, "A&2"), (&plain, " A3")]).expect("writes");
     sheet.write_rich_string(0, 2, &[(&Format::new().set_bold(), "A"), (&plain, "4")]).expect("writes");
@@ -343,7 +349,8 @@ fn text_that_a_workbook_strikes_out_is_marked() {
         <table-cell><p>A1</p></table-cell><table-cell><p><span style-name="s">A2</span>A3</p></table-cell>
         <table-cell style-name="Default"><p>A4</p></table-cell></table-row></table></spreadsheet>"#;
     // The fifth font, whose number is 5, strikes out. So do the second style, and a run of the first text.
-    let (font, striking) = ((0x31, &[0; 16][..]), (0x31, &[0, 0, 8, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0][..]));
+    let font = (0x31, &[0; 16][..]);
+    let striking = (0x31, &[0, 0, 8, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0][..]);
     let styles = [(0xe0, &[0; 20][..]), (0xe0, &[5, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0][..])];
     let texts = b"\x02\0\0\0\x02\0\0\0\x04\0\x08\x01\0A2A3\x02\0\x05\0\x02\0\0A4";
     let cells = [[0, 0, 0, 0, 1, 0, 1, 0, 0, 0], [0, 0, 1, 0, 0, 0, 0, 0, 0, 0], [0, 0, 2, 0, 0, 0, 1, 0, 0, 0]];

@@ -8,7 +8,8 @@ use super::grid::{self, Found, Grid};
 use super::{Cell, Unread, biff, cell};
 
 pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
-    let (limits, outline) = (grid.limits, read_links_formats_and_size(file)?);
+    let limits = grid.limits;
+    let outline = read_links_formats_and_size(file)?;
     if outline.is_locked {
         return Err(Unread::password_protected());
     }
@@ -28,7 +29,8 @@ pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
     {
         grid.begin_sheet(&sheet.name)?;
         let merged = grid::rows_below_by_merged_cell(book.merge_cells_by_sheet_name(&sheet.name)?);
-        let (values, formulas) = (book.worksheet_range(&sheet.name)?, book.worksheet_formula(&sheet.name)?);
+        let values = book.worksheet_range(&sheet.name)?;
+        let formulas = book.worksheet_formula(&sheet.name)?;
         let (top, left) = values.start().unwrap_or_default();
         for (row, column, value) in values.cells() {
             let at = (top + u32::try_from(row)?, left + u32::try_from(column)?);

@@ -80,7 +80,8 @@ pub(super) fn read(parts: Parts<'_>, grid: &mut Grid<'_>) -> Result<(), Unread> 
         if path.starts_with("worksheets/") {
             grid.begin_sheet(name)?;
             let path = format!("xl/{path}");
-            let (sheet, targets) = (parts(&path)?.unwrap_or_default(), read_relationships(parts, &path)?);
+            let sheet = parts(&path)?.unwrap_or_default();
+            let targets = read_relationships(parts, &path)?;
             book.read_sheet(&sheet, &targets, grid)?;
         }
     }
@@ -89,7 +90,8 @@ pub(super) fn read(parts: Parts<'_>, grid: &mut Grid<'_>) -> Result<(), Unread> 
 
 impl Book {
     fn parse(part: &[u8]) -> Option<Self> {
-        let (mut rest, mut book) = (Bytes(part), Self::default());
+        let mut rest = Bytes(part);
+        let mut book = Self::default();
         loop {
             match read_record(&mut rest)? {
                 (END_BOOK, _) => return Some(book),
@@ -103,7 +105,9 @@ impl Book {
     }
 
     fn add_styles(&mut self, part: &[u8]) -> Option<()> {
-        let (mut rest, mut formats, mut are_of_cells) = (Bytes(part), BTreeMap::new(), false);
+        let mut rest = Bytes(part);
+        let mut formats = BTreeMap::new();
+        let mut are_of_cells = false;
         while !rest.0.is_empty() {
             match read_record(&mut rest)? {
                 (FORMAT, mut data) => {
@@ -113,7 +117,8 @@ impl Book {
                 (FONT, data) => self.fonts.push(biff::is_font_struck(data)?),
                 (BEGIN_CELL_XFS, _) => are_of_cells = true,
                 (XF, mut data) if are_of_cells => {
-                    let (id, font) = (data.skip(2)?.read_u16()?, usize::from(data.read_u16()?));
+                    let id = data.skip(2)?.read_u16()?;
+                    let font = usize::from(data.read_u16()?);
                     let format = formats.get(&id).copied().unwrap_or_else(|| Style::from_number_format(id, ""));
                     self.styles.push(Style { strikes: self.fonts.get(font) == Some(&true), ..format });
                 }
@@ -136,7 +141,8 @@ impl Book {
 
     /// With whether a run of it is struck out.
     fn read_rich_text(&self, mut data: Bytes<'_>) -> Option<(String, bool)> {
-        let (has_runs, wide) = (data.take(1)?[0] & 1 != 0, data.read_length_prefixed(2)?);
+        let has_runs = data.take(1)?[0] & 1 != 0;
+        let wide = data.read_length_prefixed(2)?;
         Some((
             biff::decode_utf16(wide),
             has_runs && biff::has_struck_run(data.read_length_prefixed(4)?, wide.len() / 2, &self.fonts),
@@ -150,7 +156,9 @@ impl Book {
         if link_bytes > grid.limits.text_bytes {
             return Err(grid.limits.too_much_content_error());
         }
-        let (mut rest, mut row, mut next) = (Bytes(part), 0, 0_u32);
+        let mut rest = Bytes(part);
+        let mut row = 0;
+        let mut next = 0_u32;
         while let Some((kind, mut data)) = read_record(&mut rest) {
             let (kind, column) = match kind {
                 ROW => {
@@ -162,7 +170,8 @@ impl Book {
                 _ => continue,
             };
             next = column.saturating_add(1);
-            let (at, found) = ((row, column), self.read_cell(kind, data).ok_or_else(Unread::damaged)?);
+            let at = (row, column);
+            let found = self.read_cell(kind, data).ok_or_else(Unread::damaged)?;
             let link = links.remove(&at).and_then(|id| targets.get(&id));
             let rows_below = rows_below.get(&at).copied().unwrap_or(0);
             grid.put_cell(Found { at, cell: found.cell, link: link.cloned().or(found.link), rows_below })?;
@@ -242,7 +251,8 @@ impl Style {
 impl Areas {
     /// None for a sheet that is cut short.
     fn parse(part: &[u8]) -> Option<Self> {
-        let (mut rest, mut areas) = (Bytes(part), Self::default());
+        let mut rest = Bytes(part);
+        let mut areas = Self::default();
         loop {
             match read_record(&mut rest)? {
                 (END_SHEET, _) => return Some(areas),
@@ -264,7 +274,8 @@ impl Areas {
 fn read_relationships(parts: Parts<'_>, path: &str) -> Result<BTreeMap<String, String>, Unread> {
     let (folder, name) = path.rsplit_once('/').unwrap_or_default();
     let text = String::from_utf8(parts(&format!("{folder}/_rels/{name}.rels"))?.unwrap_or_default())?;
-    let (mut reader, mut targets) = (xml::new_reader(&text), BTreeMap::new());
+    let mut reader = xml::new_reader(&text);
+    let mut targets = BTreeMap::new();
     loop {
         match reader.read_event()? {
             Event::Start(tag) => targets.extend(xml::attribute(&tag, "Id").zip(xml::attribute(&tag, "Target"))),
@@ -276,7 +287,8 @@ fn read_relationships(parts: Parts<'_>, path: &str) -> Result<BTreeMap<String, S
 
 /// Writes out a formula that only calls `HYPERLINK` with texts.
 fn decode_hyperlink_formula(tokens: &[u8]) -> Option<String> {
-    let (mut rest, mut texts) = (Bytes(tokens), Vec::new());
+    let mut rest = Bytes(tokens);
+    let mut texts = Vec::new();
     loop {
         match rest.take(1)? {
             [0x17] => {
@@ -306,7 +318,8 @@ fn read_record<'a>(rest: &mut Bytes<'a>) -> Option<(usize, Bytes<'a>)> {
         let last = rest.0.iter().take(4).position(|byte| *byte < 0x80)?;
         Some(rest.take(last + 1)?.iter().rev().fold(0, |sum, byte| (sum << 7) | usize::from(byte & 0x7f)))
     };
-    let (kind, size_bytes) = (packed()?, packed()?);
+    let kind = packed()?;
+    let size_bytes = packed()?;
     Some((kind, Bytes(rest.take(size_bytes)?)))
 }
 

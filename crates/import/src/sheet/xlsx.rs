@@ -32,9 +32,11 @@ struct Runs {
 
 pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
     let limits = grid.limits;
-    let (until, mut left) = (Instant::now() + limits.reading, limits.unpacked_bytes);
+    let until = Instant::now() + limits.reading;
+    let mut left = limits.unpacked_bytes;
     let mut zip = zip::ZipArchive::new(Timed(Cursor::new(file), until)).map_err(|_| Unread::damaged())?;
-    let (mut links, mut runs) = (Links::default(), Runs::default());
+    let mut links = Links::default();
+    let mut runs = Runs::default();
     for index in 0..zip.len() {
         let mut part = zip.by_index(index)?.take(left + 1);
         walk_xml(&mut part, |event| {
@@ -100,8 +102,9 @@ pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
 /// The whole days whose format shows a time of day, the numbers whose format adds words, and the cells that are struck
 /// out. The library gives a cell's format or its formula, so this is a pass of its own.
 fn find_specially_formatted_cells(book: &mut Xlsx<Timed<'_>>, sheet: &str) -> Result<[BTreeSet<Position>; 3], Unread> {
-    let (mut reader, mut midnights, mut worded) =
-        (book.worksheet_cells_reader(sheet)?, BTreeSet::new(), BTreeSet::new());
+    let mut reader = book.worksheet_cells_reader(sheet)?;
+    let mut midnights = BTreeSet::new();
+    let mut worded = BTreeSet::new();
     let adds_words =
         |style: &Style| style.number_format.as_ref().is_some_and(|it| cell::format_adds_words(&it.format_code));
     let words: Vec<_> = reader.styles().iter().map(adds_words).collect();
@@ -127,7 +130,8 @@ fn find_specially_formatted_cells(book: &mut Xlsx<Timed<'_>>, sheet: &str) -> Re
 
 /// Stops where the part is no XML, as the library would.
 fn walk_xml(part: impl io::Read, mut each: impl FnMut(&Event<'_>)) {
-    let (mut reader, mut buffer) = (quick_xml::Reader::from_reader(io::BufReader::new(part)), Vec::new());
+    let mut reader = quick_xml::Reader::from_reader(io::BufReader::new(part));
+    let mut buffer = Vec::new();
     let config = reader.config_mut();
     (config.check_end_names, config.allow_unmatched_ends, config.allow_dangling_amp) = (false, true, true);
     loop {

@@ -35,7 +35,9 @@ struct Format {
 }
 
 pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
-    let (mut xml, mut style, mut styles) = (new_reader(text), None::<(String, Style)>, Styles::default());
+    let mut xml = new_reader(text);
+    let mut style = None::<(String, Style)>;
+    let mut styles = Styles::default();
     loop {
         match xml.read_event()? {
             Event::Start(tag) => match tag.local_name().into_inner() {
@@ -96,8 +98,12 @@ impl Format {
 /// A cell without a style has that of its row, its column or its table, in this order.
 fn read_sheet(mut xml: Xml<'_>, styles: &Styles, grid: &mut Grid<'_>) -> Result<(), Unread> {
     // The last row and column that are taken, and the last column that is described, from 1.
-    let (mut row, mut column, mut described) = (0_u32, 0_u32, 0_u32);
-    let (mut of_table, mut of_row, mut of_columns) = (styles.resolve_format(DEFAULT_STYLE), None, BTreeMap::new());
+    let mut row = 0_u32;
+    let mut column = 0_u32;
+    let mut described = 0_u32;
+    let mut of_table = styles.resolve_format(DEFAULT_STYLE);
+    let mut of_row = None;
+    let mut of_columns = BTreeMap::new();
     loop {
         let tag = match xml.read_event()? {
             Event::Start(tag) => tag,
@@ -118,8 +124,8 @@ fn read_sheet(mut xml: Xml<'_>, styles: &Styles, grid: &mut Grid<'_>) -> Result<
                 (column, of_row) = (0, own);
             }
             "Cell" => {
-                let (at, across) =
-                    ((row.saturating_sub(1), number("Index")?.saturating_sub(1).max(column)), number("MergeAcross")?);
+                let at = (row.saturating_sub(1), number("Index")?.saturating_sub(1).max(column));
+                let across = number("MergeAcross")?;
                 column = at.1.saturating_add(across).saturating_add(1);
                 let formula = attribute(&tag, "Formula");
                 let link =
@@ -150,7 +156,9 @@ fn read_sheet(mut xml: Xml<'_>, styles: &Styles, grid: &mut Grid<'_>) -> Result<
 
 /// Reads to the end of a cell, and returns its type, its text, and whether a part of that is struck out.
 fn read_cell_data(xml: &mut Xml<'_>) -> Result<Option<(String, String, bool)>, Unread> {
-    let (mut kind, mut text, mut is_struck) = (None, String::new(), false);
+    let mut kind = None;
+    let mut text = String::new();
+    let mut is_struck = false;
     loop {
         match xml.read_event()? {
             Event::Start(tag) if ["Comment", "PhoneticText"].contains(&tag.local_name().into_inner()) => {

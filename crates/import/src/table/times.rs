@@ -131,7 +131,8 @@ impl Values<'_> {
     }
 
     fn parse_duration_field(&self) -> Result<Option<i64>, Message> {
-        let (field, heading) = (LENGTH.field, text::fold_lookalikes(self.heading(LENGTH.field)));
+        let field = LENGTH.field;
+        let heading = text::fold_lookalikes(self.heading(LENGTH.field));
         let units: Vec<_> = heading.split(['(', ')', '/', '_', ':']).skip(1).filter_map(unit_ms).collect();
         let unit = units.first().copied();
         let (ms, is_clock, is_of_day) = match self.cell(field) {

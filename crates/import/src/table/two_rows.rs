@@ -4,7 +4,8 @@ use crate::sheet::{Cell, Cells, Row};
 
 /// The two rows as one row of headings. None unless joining gives a known heading, so no row of data is taken for one.
 pub(super) fn join_headings(upper: &Cells, lower: &Row, is_known: &dyn Fn(&str) -> bool) -> Option<Row> {
-    let (mut cells, mut has_known) = (upper.clone(), false);
+    let mut cells = upper.clone();
+    let mut has_known = false;
     for (column, cell) in &lower.cells {
         let Cell::Text(below) = cell else { return None };
         // A cell that is merged across columns has its text only in the first.

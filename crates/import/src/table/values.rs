@@ -59,10 +59,8 @@ impl Values<'_> {
 
     /// Names, each with its card or an empty text. A card stands in its own column, or in brackets after the name.
     pub(crate) fn parse_officers(&self, names: &str, cards: &str) -> Result<Vec<(String, String)>, Message> {
-        let (mut named, mut listed) = (
-            split_on_separators(self.required_text(names)?),
-            split_on_separators(self.text_without_export_guard(cards)?),
-        );
+        let mut named = split_on_separators(self.required_text(names)?);
+        let mut listed = split_on_separators(self.text_without_export_guard(cards)?);
         listed.iter().try_for_each(|card| self.refuse_number_as_amount(cards, card).map(drop))?;
         // A space also pads a name of two characters, so it parts names only where the cards bear that out.
         if let ([all], [_, ..]) = (&named[..], &listed[..]) {

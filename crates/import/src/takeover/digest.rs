@@ -106,7 +106,9 @@ fn sha1_and_blake3(path: &Path) -> io::Result<(String, ItemDigest)> {
 }
 
 fn hash_blake3_while_feeding(path: &Path, old: &mut dyn FnMut(&[u8])) -> io::Result<ItemDigest> {
-    let (mut file, mut ours, mut bytes) = (File::open(path)?, blake3::Hasher::new(), vec![0; 256 << 10]);
+    let mut file = File::open(path)?;
+    let mut ours = blake3::Hasher::new();
+    let mut bytes = vec![0; 256 << 10];
     loop {
         match file.read(&mut bytes)? {
             0 => return Ok(ItemDigest::new(ours.finalize().into())),
@@ -126,7 +128,8 @@ mod tests {
 
     #[test]
     fn each_algorithm_is_known_by_its_published_digest() {
-        let (file, is_sm3) = (tempfile::NamedTempFile::new().expect("a file"), AtomicBool::new(false));
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        let is_sm3 = AtomicBool::new(false);
         for (content, claimed, algorithm) in [
             ("abc", MD5, Some("md5")),
             ("abc", "3cd24fb0d6963f7d", Some("md5")),

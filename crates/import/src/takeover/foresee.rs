@@ -38,10 +38,12 @@ impl Plan {
         client: Option<&Client>,
         mut done: impl FnMut(u64),
     ) -> Result<Vec<Message>, Failure> {
-        let (reader, mut foreseen) = (Reader::new(&self.name, Depth::Plan), Foreseen::default());
+        let reader = Reader::new(&self.name, Depth::Plan);
+        let mut foreseen = Foreseen::default();
         let mut rows = self.rows.iter_mut().filter(|row| matches!(row.state, State::New)).peekable();
         while rows.peek().is_some() {
-            let (mut batch, mut bytes) = (Vec::new(), 0);
+            let mut batch = Vec::new();
+            let mut bytes = 0;
             while let Some(row) = rows.next_if(|_| batch.len() < BATCH_ROWS_MAX && bytes < BATCH_BYTES_MAX) {
                 bytes += row.claims.len();
                 batch.push(row);

@@ -102,7 +102,8 @@ pub(super) fn for_each_row(
         }
     }
     // A film knows its own length, while a spreadsheet makes hours of 5:30. So that column is read only if people map it.
-    let (mut mapping, mut has_rows) = (mapping.clone(), false);
+    let mut mapping = mapping.clone();
+    let mut has_rows = false;
     mapping.columns.entry(table::LENGTH.field.to_owned()).or_default();
     let read = table::for_each_row((file, Limits::INDEX), (&COLUMNS, &mapping), &mut |place, values| {
         has_rows = true;
@@ -134,7 +135,8 @@ impl Claims {
         let given = |field| values.text_or_empty(field).map(|text| Some(text).filter(|text| !text.is_empty()));
         let unit = units.resolve_unit(given("unit")?.unwrap_or(&units.usual_unit), unknown)?;
         let device = register::validate_id::<DeviceId>(given("device")?.unwrap_or(NO_DEVICE).to_owned());
-        let (case, times) = (values.parse_case_number("case")?, values.parse_period()?);
+        let case = values.parse_case_number("case")?;
+        let times = values.parse_period()?;
         let digest = digest::parse_claimed(values.text_or_empty("digest")?)
             .map_err(|problem| values.problem_in_column("digest", problem))?;
         let mut labels = values.labels()?;

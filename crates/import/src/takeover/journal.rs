@@ -105,7 +105,8 @@ impl Journal {
 
     /// Each path ends with a zero byte, and the list with its BLAKE3.
     pub(super) fn store_seen_files<'a>(&self, files: impl Iterator<Item = &'a Path>) -> Result<(), Failure> {
-        let (path, mut bytes) = (self.folder.join("seen"), Vec::new());
+        let path = self.folder.join("seen");
+        let mut bytes = Vec::new();
         for file in files {
             bytes.extend_from_slice(file.as_os_str().as_bytes());
             bytes.push(0);
@@ -116,7 +117,8 @@ impl Journal {
     }
 
     pub(super) fn read_taken_rows(&self) -> Result<HashMap<Key, Taken>, Failure> {
-        let (path, mut taken) = (self.folder.join("taken"), HashMap::new());
+        let path = self.folder.join("taken");
+        let mut taken = HashMap::new();
         for line in BufReader::new(File::open(&path).map_err(Failure::file_error_mapper("read", &path))?).split(b'\n') {
             match parse_line(&line.map_err(Failure::file_error_mapper("read", &path))?) {
                 Some((key, Some(one))) => taken.insert(key, one),
@@ -165,7 +167,8 @@ mod tests {
     fn a_torn_line_is_forgotten_and_spoils_no_other() {
         let state = tempfile::tempdir().expect("a folder");
         let open = || Journal::open(state.path(), ClusterId::new([1; 16]), "old");
-        let (journal, taken) = (open().expect("opens"), Some(Taken { item: ItemId::new([7; 16]), is_different: true }));
+        let journal = open().expect("opens");
+        let taken = Some(Taken { item: ItemId::new([7; 16]), is_different: true });
         assert!(open().is_err(), "two runs would send the same rows");
         (1..=2).for_each(|key| journal.append_row_outcome(Key([key; 16]), taken).expect("writes"));
         let size = journal.lines.metadata().expect("reads").len();

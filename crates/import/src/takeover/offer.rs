@@ -51,8 +51,10 @@ impl Reader {
 
     pub(super) async fn prepare_offer(&self, tree: &Tree, row: &Row) -> Result<Offer, Message> {
         let within = &tree.files[row.file.expect("a new row has a file")].path;
-        let (reader, path, within, claims) =
-            (self.clone(), tree.root.join(within), file_name::display_path(within), row.claims());
+        let reader = self.clone();
+        let path = tree.root.join(within);
+        let within = file_name::display_path(within);
+        let claims = row.claims();
         let read = tokio::task::spawn_blocking(move || reader.build_offer_from_file(path, &within, claims));
         read.await.unwrap_or_else(|_| Err(msg!("file-thread-died")))
     }
@@ -61,7 +63,8 @@ impl Reader {
         let [start, end] = claims.times.map(|time| time.map(UnixMillis));
         let FileDescription { start, end, media_type, mut facts } =
             strongroom_card::read_file_description(&path, within, &TypedValues { start, end, media_type: None })?;
-        let (claimed, is_whole) = (&claims.digest, digest::has_full_length(&claims.digest));
+        let claimed = &claims.digest;
+        let is_whole = digest::has_full_length(&claims.digest);
         let compares = !claimed.is_empty() && (self.depth == Depth::Run || !is_whole);
         let unread =
             |error| msg!("file-operation-failed", action = Message::term("read"), path = path.display(), error);

@@ -104,8 +104,8 @@ impl Plan {
     pub fn counts(&self) -> Counts {
         let not_in_index =
             self.tree.files.iter().filter(|file| !file.is_in_index && file.kind != Kind::EmptyFolder).count() as u64;
-        let (without_row, different) =
-            (self.earlier.len() as u64, self.earlier.iter().filter(|it| it.is_different).count() as u64);
+        let without_row = self.earlier.len() as u64;
+        let different = self.earlier.iter().filter(|it| it.is_different).count() as u64;
         let mut counts =
             Counts { not_in_index, without_row, different, taken: without_row - different, ..Counts::default() };
         for row in &self.rows {
@@ -138,16 +138,16 @@ impl Plan {
                 State::Bad(problem) => (Outcome::Bad, None, Some(&**problem)),
             };
             let claims = is_wanted(outcome).then(|| row.claims())?;
-            let (old_number, item) =
-                (claims.label_value(takeover::NUMBER).to_owned(), item.map(|id| id.to_string()).unwrap_or_default());
+            let old_number = claims.label_value(takeover::NUMBER).to_owned();
+            let item = item.map(|id| id.to_string()).unwrap_or_default();
             let problem = problem.cloned().or_else(|| row.describe_file_change()).or_else(|| self.row_warning(row));
             let entry =
                 if outcome == Outcome::New { self.row_values_for_report(row, &claims) } else { Entry::default() };
             Some(Line { row: row.place.to_string(), path: claims.path, old_number, outcome, item, problem, entry })
         });
         let earlier = self.earlier.iter().filter_map(move |it| {
-            let (outcome, problem) =
-                (if it.is_different { Outcome::Different } else { Outcome::Taken }, Some(msg!("takeover-row-gone")));
+            let outcome = if it.is_different { Outcome::Different } else { Outcome::Taken };
+            let problem = Some(msg!("takeover-row-gone"));
             is_wanted(outcome).then(|| Line { outcome, item: it.item.to_string(), problem, ..Line::default() })
         });
         let unlisted = (self.unlisted > 0 && is_wanted(Outcome::Unseen)).then(|| {
@@ -217,8 +217,8 @@ impl Plan {
                 .as_bytes(),
         )?;
         let cells = |Line { row, path, old_number, outcome, item, problem, entry }| {
-            let (outcome, problem) =
-                (cell::code("taking", outcome.name()).render(lang), problem.map(|problem| lang.render(&problem)));
+            let outcome = cell::code("taking", outcome.name()).render(lang);
+            let problem = problem.map(|problem| lang.render(&problem));
             let Entry { file, start, end, unit, device, officer, case, opens_case, title, digest, labels } = entry;
             let [start, end, opens_case] = [start.map(cell::time), end.map(cell::time), opens_case.map(Cell::Flag)]
                 .map(|cell| cell.map(|cell| cell.render_for_csv(lang)).unwrap_or_default());

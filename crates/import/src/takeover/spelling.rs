@@ -25,7 +25,8 @@ pub(super) fn index_spellings(said: &str, prefix: &str) -> Vec<String> {
 /// A path of the index below its prefix, with slashes.
 pub(super) fn strip_path_prefix(said: &str, prefix: &str) -> String {
     let parts = |text| str::split(text, ['/', '\\']).filter(|part| !["", "."].contains(part)).collect::<Vec<_>>();
-    let (path, prefix) = (parts(said), parts(prefix));
+    let path = parts(said);
+    let prefix = parts(prefix);
     let has_prefix =
         path.len() > prefix.len() && path.iter().zip(&prefix).all(|(one, other)| fold_case(one) == fold_case(other));
     path[if has_prefix { prefix.len() } else { 0 }..].join("/")

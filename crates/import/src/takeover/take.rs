@@ -58,9 +58,10 @@ impl Plan {
         (journal, inspect): (&Journal, Option<&Inspection>),
         (mut done, mut waits): (impl FnMut(u64), impl FnMut()),
     ) -> Result<(), Failure> {
-        let (room, others_upload) = (Semaphore::new(AT_ONCE as usize), AtomicBool::new(true));
-        let (files, reader) =
-            ((0..8 * AT_ONCE).map(|_| Mutex::default()).collect(), Reader::new(&self.name, Depth::Run));
+        let room = Semaphore::new(AT_ONCE as usize);
+        let others_upload = AtomicBool::new(true);
+        let files = (0..8 * AT_ONCE).map(|_| Mutex::default()).collect();
+        let reader = Reader::new(&self.name, Depth::Run);
         let batches = Batches::new();
         let run = &Run {
             client,
@@ -109,7 +110,8 @@ impl Plan {
                 (Box::pin(client.ask(FetchReceiptRequest { item_id: item.into(), check_stored: false })).await, row)
             })
         });
-        let (mut answers, mut unknown) = (stream::iter(asked).buffer_unordered(CHECKS_AT_ONCE), 0);
+        let mut answers = stream::iter(asked).buffer_unordered(CHECKS_AT_ONCE);
+        let mut unknown = 0;
         while let Some((answer, row)) = answers.next().await {
             match answer {
                 Err(error) if error.is_refused_for(Reason::NotFound) => {
@@ -145,7 +147,8 @@ impl<'a> Run<'a> {
     ) -> Result<(), Failure> {
         let mut cases = HashMap::new();
         let sent = rows.into_iter().filter(|row| matches!(row.state, State::New)).map(|row| {
-            let (case, (tell, told)) = (fold_lookalikes(row.claims().label_value(takeover::CASE)), oneshot::channel());
+            let case = fold_lookalikes(row.claims().label_value(takeover::CASE));
+            let (tell, told) = oneshot::channel();
             let before = if case.is_empty() { None } else { cases.insert(case, told) };
             let film = films.film_of_companion(self.tree, row);
             async move { (Box::pin(self.upload_in_case_order((row, film), before, tell)).await, row) }

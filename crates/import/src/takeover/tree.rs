@@ -77,7 +77,8 @@ impl Tree {
         files.retain(|file| Some(&*file.path) != index);
         let mut found = HashMap::new();
         for (position, file) in files.iter().enumerate().filter(|(_, file)| file.kind != Kind::EmptyFolder) {
-            let (shown, garbled) = (file_name::display_path(&file.path), spelling::disk_spellings(&file.path));
+            let shown = file_name::display_path(&file.path);
+            let garbled = spelling::disk_spellings(&file.path);
             let garbled = garbled.iter().flat_map(|path| [(By::GarbledPath, path), (By::GarbledName, path)]);
             for (by, path) in [By::Path, By::SmallPath, By::Name].map(|by| (by, &shown)).into_iter().chain(garbled) {
                 let only = found.entry(lookup_key(by, file.kind == Kind::Gone, path)).or_insert(Some(position));
@@ -157,13 +158,15 @@ impl Kind {
 }
 
 fn list_files(root: &Path) -> Result<Vec<File>, Failure> {
-    let (mut files, mut folders) = (Vec::new(), vec![root.to_owned()]);
+    let mut files = Vec::new();
+    let mut folders = vec![root.to_owned()];
     let file = |path: &Path, kind| {
         let within = path.strip_prefix(root).ok().filter(|_| path != root).unwrap_or_else(|| Path::new("."));
         File { path: within.into(), kind, is_in_index: false }
     };
     while let Some(folder) = folders.pop() {
-        let (own, before) = (file(&folder, Kind::EmptyFolder), files.len() + folders.len());
+        let own = file(&folder, Kind::EmptyFolder);
+        let before = files.len() + folders.len();
         let is_of_system =
             own.path.iter().any(|part| SYSTEM_FOLDERS.iter().any(|name| part.eq_ignore_ascii_case(name)));
         let entries = match fs::read_dir(&folder) {

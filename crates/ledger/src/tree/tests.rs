@@ -50,7 +50,8 @@ impl Model {
                     return *hash;
                 }
                 let k = largest_power_of_two_below(n);
-                let (left, right) = (self.merkle_tree_hash(lo, lo + k), self.merkle_tree_hash(lo + k, hi));
+                let left = self.merkle_tree_hash(lo, lo + k);
+                let right = self.merkle_tree_hash(lo + k, hi);
                 let node = [&[0x01][..], left.as_bytes(), right.as_bytes()].concat();
                 let hash = TreeHash::new(Sha256::digest(node).into());
                 self.subtrees.borrow_mut().insert((lo, hi), hash);
@@ -127,7 +128,8 @@ fn the_roots_of_the_certificate_transparency_vectors_come_out() {
 
 #[test]
 fn every_root_and_inclusion_proof_agrees_with_the_definition_and_verifies() {
-    let (rows, model) = (tree_of(LEAVES_TRIED), Model::new(LEAVES_TRIED));
+    let rows = tree_of(LEAVES_TRIED);
+    let model = Model::new(LEAVES_TRIED);
     for size in 0..=LEAVES_TRIED {
         let root = root_at_size(&rows, size).expect("reads");
         assert_eq!(root, model.merkle_tree_hash(0, usize_of(size)), "root of {size}");
@@ -143,7 +145,8 @@ fn every_root_and_inclusion_proof_agrees_with_the_definition_and_verifies() {
 
 #[test]
 fn every_consistency_proof_agrees_with_the_definition_and_verifies() {
-    let (rows, model) = (tree_of(LEAVES_TRIED), Model::new(LEAVES_TRIED));
+    let rows = tree_of(LEAVES_TRIED);
+    let model = Model::new(LEAVES_TRIED);
     let head = |size: u64| TreeHead { size, root: model.merkle_tree_hash(0, usize_of(size)) };
     let forged = |size: u64| TreeHead { size, root: TreeHash::new([1; 32]) };
     for new_size in 0..=LEAVES_TRIED {
@@ -187,7 +190,8 @@ fn rows_have_fixed_bytes() {
         .filter(|(_, key, _)| !key.ends_with(&[1]) && !key.ends_with(&[2]))
         .map(|(table, key, value)| format!("{} {} {}", table.0, hex::encode(key), hex::encode(value)))
         .collect();
-    let (salt, hash) = (commitment::derive_salt(&[0x11; 32], RecordSeq(0)), leaf.hash());
+    let salt = commitment::derive_salt(&[0x11; 32], RecordSeq(0));
+    let hash = leaf.hash();
     assert_eq!(
         shown,
         [

@@ -109,7 +109,8 @@ pub(super) fn apply_signed_node_update(
         Ok(said) => said,
         Err(refusal) => return refuse_and_record_before_custody(rows, envelope, refusal),
     };
-    let (node, before) = (update.node, topology::read::node(rows, update.node)?);
+    let node = update.node;
+    let before = topology::read::node(rows, update.node)?;
     // The node's own removed disk stays removed, and keeps no other change from being taken.
     let own = topology::read::removed_disks(rows)?;
     let new: Vec<_> = update.disks.iter().filter(|disk| !own.contains(&(node, disk.id))).cloned().collect();

@@ -43,7 +43,8 @@ impl HoldOrCommit {
 
     /// Notes it in a registration, where [`registration_and_version_to_report`] finds it.
     pub fn write_to_labels(self, registration: &mut Registration) {
-        let (Self { version, turn, .. }, word) = (self, if self.is_held { "held" } else { "committed" });
+        let Self { version, turn, .. } = self;
+        let word = if self.is_held { "held" } else { "committed" };
         registration.labels.insert(LABEL.to_owned(), format!("{word} {version} turn {turn} supports {NEWEST}"));
     }
 }

@@ -82,7 +82,8 @@ fn read_meta_item_value(reader: &mut Reader<'_, '_>, meta: &[Span], kind: &[u8; 
 }
 
 fn read_sony_recording_time(reader: &mut Reader<'_, '_>, meta: &[Span]) -> Option<EmbeddedTime> {
-    let (xml, tag) = (read_box_body(reader, meta, b"xml ", DOCUMENT_BYTES)?, b"<CreationDate value=\"");
+    let xml = read_box_body(reader, meta, b"xml ", DOCUMENT_BYTES)?;
+    let tag = b"<CreationDate value=\"";
     let at = find_pattern_offsets(&xml, tag).next()?;
     stamp::parse_iso(xml[at + tag.len()..].split(|byte| *byte == b'"').next()?)
 }

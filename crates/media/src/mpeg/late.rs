@@ -53,7 +53,8 @@ impl LateTrackSearch {
     /// was cut between two key frames has packets before that.
     #[must_use]
     pub fn new(head: &[u8], awaits_header: bool) -> Self {
-        let (types, begun) = (Types::new(), Vec::new());
+        let types = Types::new();
+        let begun = Vec::new();
         let mut search =
             Self { stride: transport_packet_size(head), types, first_ticks: None, read_bytes: 0, awaits_header, begun };
         search.scan_part(head);
@@ -61,7 +62,8 @@ impl LateTrackSearch {
     }
 
     pub fn scan_part(&mut self, part: &[u8]) {
-        let (is_head, (packets, listed)) = (self.read_bytes == 0, parse_packets(part, self.stride));
+        let is_head = self.read_bytes == 0;
+        let (packets, listed) = parse_packets(part, self.stride);
         self.read_bytes += part.len() as u64;
         add_stream_types(&mut self.types, listed);
         for packet in packets {

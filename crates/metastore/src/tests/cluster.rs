@@ -78,7 +78,8 @@ async fn what_peers_send_at_once_shares_entries_and_a_follower_sends_nothing_on(
     };
     let sent = (1..=20).map(|commands| cluster.store(leader).handle_propose(peer, batch(commands)));
     let answers = await_or_panic_on_timeout("twenty batches", join_all(sent)).await;
-    let (mut entries, mut counts) = (BTreeSet::new(), Vec::new());
+    let mut entries = BTreeSet::new();
+    let mut counts = Vec::new();
     for (answer, commands) in answers.into_iter().zip(1..) {
         let answer = answer.unwrap();
         let row = encoding::from_bytes::<OpaquesRow>("outcomes", &answer.outcomes_cbor).unwrap();
@@ -453,8 +454,10 @@ async fn a_voter_that_cannot_read_what_is_committed_ends_no_leader() {
     // A busy machine causes an occasional election. A voter that timed out on its leader would start one every two
     // seconds.
     let terms = || [leader, older].map(|node| cluster.store(node).metrics().term);
-    let (begun, mut unreadable) = (Instant::now(), None);
-    let (mut quiet_terms, mut quiet_since) = (terms(), begun);
+    let begun = Instant::now();
+    let mut unreadable = None;
+    let mut quiet_terms = terms();
+    let mut quiet_since = begun;
     while unreadable.is_none() || quiet_since.elapsed() < Duration::from_secs(6) {
         assert!(begun.elapsed() < 4 * DEADLINE, "elections do not end: terms {quiet_terms:?}");
         // Only commands: a read index would send the older node a heartbeat.

@@ -257,7 +257,8 @@ async fn what_is_forgotten_is_on_no_disk_any_more() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_key_is_not_called_forgotten_while_a_long_read_keeps_it() {
     let cluster = Cluster::start_with_voters(1, |_| {}).await;
-    let (store, secret) = (cluster.store(N1), "wrappedkeyofadisposeditem");
+    let store = cluster.store(N1);
+    let secret = "wrappedkeyofadisposeditem";
     store.propose(format!("key k {secret}")).await.unwrap();
     let view = store.local_view();
     let long_read = view.rows();

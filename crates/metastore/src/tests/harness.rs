@@ -146,7 +146,8 @@ impl StateSigners for Signers {
         state: &SignedStateSummary,
         signatures: &[Vec<u8>],
     ) -> Result<Option<Vec<u8>>, String> {
-        let (proof, voters) = (signatures.concat(), Self::voters_in(rows));
+        let proof = signatures.concat();
+        let voters = Self::voters_in(rows);
         Ok((Self::count_signers(&voters, state, &proof) > voters.len() / 2).then_some(proof))
     }
 

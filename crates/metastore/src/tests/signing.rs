@@ -64,7 +64,8 @@ async fn a_snapshot_that_most_voters_did_not_sign_changes_nobodys_rows() {
     let by = |nodes: &[NodeId], state: &SignedStateSummary| {
         Opaque(nodes.iter().map(|node| Signers::fake_signature(*node, state)).collect::<Vec<_>>().concat().into())
     };
-    let (alone, all) = (by(&[liar], &own.state_to_sign().unwrap()), by(&ALL, &own.state_to_sign().unwrap()));
+    let alone = by(&[liar], &own.state_to_sign().unwrap());
+    let all = by(&ALL, &own.state_to_sign().unwrap());
     let vote = Vote::new_committed(term + 1000, liar.0);
     for (manifest, proof, why) in [
         (own, None, "no signatures came with it"),

@@ -96,7 +96,8 @@ async fn what_took_long_to_apply_is_not_applied_again_after_a_crash() {
 
 #[tokio::test]
 async fn a_loaded_state_is_the_one_that_entries_would_have_made() {
-    let (dir, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let dir = tempfile::tempdir().unwrap();
+    let other = tempfile::tempdir().unwrap();
     open_state(dir.path(), Ledger).apply([log_entry(1, &["put a 1", "put b 1"])]).await.unwrap();
     let mut expected = open_state(other.path(), Ledger);
     expected.apply([log_entry(1, &["put a 2", "key k v"])]).await.unwrap();
@@ -212,7 +213,8 @@ async fn receive_snapshot_with_free_bytes(
 
 #[tokio::test]
 async fn a_snapshot_travels_file_by_file_and_replaces_the_state() {
-    let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let from = tempfile::tempdir().unwrap();
+    let to = tempfile::tempdir().unwrap();
     let (source, folder) = snapshot_of_some_rows(from.path()).await;
     let mut target = open_state(to.path(), Ledger);
     target.apply([log_entry(1, &["put other 1"])]).await.unwrap();
@@ -243,7 +245,8 @@ async fn a_snapshot_travels_file_by_file_and_replaces_the_state() {
 /// Regression: a node that returned with little space filled its disk, stopped, and was sent the same snapshot again.
 #[tokio::test]
 async fn a_snapshot_that_would_fill_the_disk_is_refused_before_it_comes() {
-    let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let from = tempfile::tempdir().unwrap();
+    let to = tempfile::tempdir().unwrap();
     let (_source, folder) = snapshot_of_some_rows(from.path()).await;
     let needed = folder.manifest().size_bytes() * 2 + limits::METADATA_ROOM_FOR_ENTRIES;
     let target = open_state(to.path(), Ledger);
@@ -254,7 +257,8 @@ async fn a_snapshot_that_would_fill_the_disk_is_refused_before_it_comes() {
 
 #[tokio::test]
 async fn a_snapshot_that_was_tampered_with_is_refused_and_leaves_nothing() {
-    let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let from = tempfile::tempdir().unwrap();
+    let to = tempfile::tempdir().unwrap();
     let (_source, folder) = snapshot_of_some_rows(from.path()).await;
     let good = snapshot_parts(&folder, 1000);
     let target = open_state(to.path(), Ledger);
@@ -308,7 +312,8 @@ async fn a_snapshot_that_was_tampered_with_is_refused_and_leaves_nothing() {
 
 #[tokio::test]
 async fn a_manifest_cannot_name_a_file_outside_its_folder() {
-    let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let from = tempfile::tempdir().unwrap();
+    let to = tempfile::tempdir().unwrap();
     let (_source, folder) = snapshot_of_some_rows(from.path()).await;
     let target = open_state(to.path(), Ledger);
     for name in ["../escaped", "/etc/passwd", "", "..", "a/b", "a\0b"] {

@@ -33,7 +33,8 @@ struct Settled {
 }
 
 async fn send_for_ever(line: Arc<Line>, priority: Priority, router: Arc<Router>) {
-    let (flight, (send, mut sent)) = (line.begin_transfer(Direction::Out, priority, &|_| ()), mpsc::channel(1024));
+    let flight = line.begin_transfer(Direction::Out, priority, &|_| ());
+    let (send, mut sent) = mpsc::channel(1024);
 
     let sending = async {
         loop {
@@ -65,15 +66,16 @@ async fn simulate_lanes(mbit: f64, priorities: &[Priority]) -> Settled {
 /// The lanes begin one after the other.
 async fn simulate_lanes_with_cross_traffic(others: Others, mbit: f64, priorities: &[Priority]) -> Settled {
     let router = Arc::new(Router { bytes_per_second: mbit * 125_000.0, free_at: Mutex::new(Instant::now()), others });
-    let (mut lanes, lines) = (JoinSet::new(), Vec::from_iter(priorities.iter().map(|_| Arc::new(Line::new()))));
+    let mut lanes = JoinSet::new();
+    let lines = Vec::from_iter(priorities.iter().map(|_| Arc::new(Line::new())));
     for (line, priority) in lines.iter().zip(priorities) {
         line.record_ping_round_trip(TRIP, Some(clock_micros().wrapping_sub(CLOCKS_APART)));
         lanes.spawn(send_for_ever(Arc::clone(line), *priority, Arc::clone(&router)));
         sleep(Duration::from_secs(1)).await;
     }
     sleep(RUN).await;
-    let (before, mut longest_queue) =
-        (Vec::from_iter(lines.iter().map(|line| line.state().sent_bytes)), Duration::ZERO);
+    let before = Vec::from_iter(lines.iter().map(|line| line.state().sent_bytes));
+    let mut longest_queue = Duration::ZERO;
     for _ in 0..1000 {
         sleep(RUN / 1000).await;
         longest_queue = longest_queue.max(*lock(&router.free_at) - Instant::now());
@@ -105,7 +107,8 @@ async fn each_priority_gives_way_to_the_one_before_and_never_stops() {
 
 #[tokio::test(start_paused = true)]
 async fn a_transfer_that_waits_moves_only_while_the_one_before_it_does() {
-    let (line, moved) = (Line::new(), Mutex::new(Instant::now()));
+    let line = Line::new();
+    let moved = Mutex::new(Instant::now());
     let note = |until| *lock(&moved) = until;
     let first = line.begin_transfer(Direction::In, Priority::Foreground, &|_| ());
     let second = line.begin_transfer(Direction::In, Priority::Foreground, &note);
@@ -120,7 +123,8 @@ async fn a_transfer_that_waits_moves_only_while_the_one_before_it_does() {
 
 #[tokio::test(start_paused = true)]
 async fn a_queue_on_the_way_back_slows_nothing_and_other_peoples_queue_does_not_starve_uploads() {
-    let (queue, none) = (Duration::from_millis(100), Duration::ZERO);
+    let queue = Duration::from_millis(100);
+    let none = Duration::ZERO;
     for (there, back, priority) in
         [(none, queue, Priority::Background), (queue, none, Priority::Foreground), (queue, none, Priority::FirstChunk)]
     {
@@ -133,7 +137,8 @@ async fn a_queue_on_the_way_back_slows_nothing_and_other_peoples_queue_does_not_
 /// that the lanes keep at the end.
 async fn simulate_background_turns(others: Others, priorities: &[Priority]) -> (f64, Duration) {
     let router = Arc::new(Router { bytes_per_second: 2_500_000.0, free_at: Mutex::new(Instant::now()), others });
-    let (mut lanes, lines) = (JoinSet::new(), Vec::from_iter(priorities.iter().map(|_| Arc::new(Line::new()))));
+    let mut lanes = JoinSet::new();
+    let lines = Vec::from_iter(priorities.iter().map(|_| Arc::new(Line::new())));
     for (line, priority) in lines.iter().zip(priorities) {
         line.record_ping_round_trip(TRIP, Some(clock_micros().wrapping_sub(CLOCKS_APART)));
         lanes.spawn(send_for_ever(Arc::clone(line), *priority, Arc::clone(&router)));
@@ -164,14 +169,16 @@ async fn repair_keeps_a_share_of_a_line_that_other_people_fill_and_still_gives_w
 async fn uploads_leave_a_line_to_a_reader_at_once_and_take_it_back() {
     let free_at = Mutex::new(Instant::now());
     let router = Arc::new(Router { bytes_per_second: 2_500_000.0, free_at, others: Others::default() });
-    let (mut lanes, [reader, uploads @ ..]) = (JoinSet::new(), [(); 9].map(|()| Arc::new(Line::new())));
+    let mut lanes = JoinSet::new();
+    let [reader, uploads @ ..] = [(); 9].map(|()| Arc::new(Line::new()));
     let mut begin = |line: &Arc<Line>, priority| {
         line.record_ping_round_trip(TRIP, Some(clock_micros().wrapping_sub(CLOCKS_APART)));
         lanes.spawn(send_for_ever(Arc::clone(line), priority, Arc::clone(&router)))
     };
     uploads.iter().for_each(|line| drop(begin(line, Priority::Foreground)));
     sleep(RUN).await;
-    let (second, reading) = (Duration::from_secs(1), begin(&reader, Priority::FirstChunk));
+    let second = Duration::from_secs(1);
+    let reading = begin(&reader, Priority::FirstChunk);
     uploads.iter().for_each(|line| line.yield_to_first_chunks(second));
     sleep(second).await;
     assert!(reader.state().sent_bytes > 1_300_000, "{:?}", reader.state());

@@ -128,8 +128,8 @@ impl Window {
             return false;
         }
         let Round { shortest_queue, was_filled, .. } = std::mem::replace(&mut self.round, Round::new());
-        let (way, (usual, gain)) =
-            (piece.sent_at.elapsed().saturating_sub(queue), tolerated_delay_and_gain(self.priority));
+        let way = piece.sent_at.elapsed().saturating_sub(queue);
+        let (usual, gain) = tolerated_delay_and_gain(self.priority);
         let gives_way = (self.insists_until..self.gives_way_until).contains(&Instant::now());
         let tolerated = match gives_way {
             true => usual / 2,

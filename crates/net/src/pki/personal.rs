@@ -84,7 +84,8 @@ impl PersonalKey {
             return Ok(Self::InFile(PrivateKeyPem(Zeroizing::new(text.to_owned()))));
         }
         // Held while a person is asked, so that two threads ask once.
-        let (mut opened, name) = (OPENED.lock().unwrap_or_else(PoisonError::into_inner), keyring_entry_name(text));
+        let mut opened = OPENED.lock().unwrap_or_else(PoisonError::into_inner);
+        let name = keyring_entry_name(text);
         if let Some(key) = opened.get(&name) {
             return Ok(key.clone());
         }

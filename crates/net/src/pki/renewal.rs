@@ -126,7 +126,8 @@ pub fn check_renewed_certificate(
     now: UnixMillis,
 ) -> Result<(), PkiError> {
     let [old, new] = [shown, renewed].map(|pem| certificate::parse(pem.as_bytes()));
-    let (old, new) = (old?, new?);
+    let old = old?;
+    let new = new?;
     let is_the_same = new.spki == key
         && (&old.facts.subject, old.facts.usage, &old.hosts) == (&new.facts.subject, new.facts.usage, &new.hosts);
     let end_before = if is_dated_ahead(shown, now) { now } else { old.facts.not_after };
@@ -169,7 +170,8 @@ mod tests {
         let mut shown = issue_server_certificate(&clients, "n1");
         for days in [400, 800] {
             // Long after the last one has ended.
-            let (key, now) = (new_public_key(), NOW.plus_ms(days * super::super::DAY_MS));
+            let key = new_public_key();
+            let now = NOW.plus_ms(days * super::super::DAY_MS);
             let next = renewal.renew_server_certificate(&shown, &key, NodeId(1), ca, now..=now).expect("renewed");
             check_renewed_certificate(&shown, &next, &key, ca, now).expect("takes its place");
             let before = certificate::public_key_of_certificate(shown.as_bytes()).expect("a certificate");
@@ -185,8 +187,10 @@ mod tests {
     #[test]
     fn what_was_renewed_under_clocks_that_were_ahead_is_replaced() {
         let clients = new_authority(AuthorityKind::Client);
-        let (renewal, key) = (RenewalAuthority::create(&clients, NOW).expect("made"), new_public_key());
-        let (ca, ahead) = (clients.certificate_pem().as_bytes(), NOW.plus_ms(365 * super::super::DAY_MS));
+        let renewal = RenewalAuthority::create(&clients, NOW).expect("made");
+        let key = new_public_key();
+        let ca = clients.certificate_pem().as_bytes();
+        let ahead = NOW.plus_ms(365 * super::super::DAY_MS);
         let renewed = |now| {
             renewal
                 .renew_server_certificate(&issue_server_certificate(&clients, "n1"), &key, NodeId(1), ca, now)
@@ -201,7 +205,8 @@ mod tests {
 
     #[test]
     fn nobody_gets_the_certificate_of_another_or_for_another_use() {
-        let (clients, other) = (new_authority(AuthorityKind::Client), new_authority(AuthorityKind::Client));
+        let clients = new_authority(AuthorityKind::Client);
+        let other = new_authority(AuthorityKind::Client);
         let renewal = RenewalAuthority::create(&clients, NOW).expect("made");
         let ca = clients.certificate_pem().as_bytes();
         let person =
@@ -216,7 +221,8 @@ mod tests {
         }
         assert!(RenewalAuthority::create(&new_authority(AuthorityKind::Peer), NOW).is_err(), "nodes need none");
         let foreign = RenewalAuthority::create(&other, NOW).expect("made");
-        let (shown, key) = (issue_server_certificate(&clients, "n1"), new_public_key());
+        let shown = issue_server_certificate(&clients, "n1");
+        let key = new_public_key();
         let forged = foreign.renew_server_certificate(
             &issue_server_certificate(&other, "n1"),
             &key,

@@ -19,7 +19,8 @@ fn one_year_validity() -> Validity {
 
 #[test]
 fn each_certificate_is_good_for_its_one_use() {
-    let (clients, peers) = (new_authority(AuthorityKind::Client), new_authority(AuthorityKind::Peer));
+    let clients = new_authority(AuthorityKind::Client);
+    let peers = new_authority(AuthorityKind::Peer);
     let hosts = ["127.0.0.1".to_owned(), "node.example".to_owned()];
     for (issued, usage, kind, subject) in [
         (
@@ -113,7 +114,8 @@ fn an_authority_is_the_same_after_loading() {
 
 #[test]
 fn an_authority_with_another_key_or_a_mere_certificate_does_not_load() {
-    let (one, other) = (new_authority(AuthorityKind::Client), new_authority(AuthorityKind::Client));
+    let one = new_authority(AuthorityKind::Client);
+    let other = new_authority(AuthorityKind::Client);
     assert!(matches!(
         Authority::load(one.certificate_pem(), other.key_pem().expose()),
         Err(PkiError::KeyMismatch { .. })
@@ -127,7 +129,8 @@ fn an_authority_with_another_key_or_a_mere_certificate_does_not_load() {
 
 #[test]
 fn each_authority_issues_only_its_own_uses() {
-    let (clients, peers) = (new_authority(AuthorityKind::Client), new_authority(AuthorityKind::Peer));
+    let clients = new_authority(AuthorityKind::Client);
+    let peers = new_authority(AuthorityKind::Peer);
     for refused in [
         peers.issue_client_certificate("a", one_year_validity()),
         peers.issue_server_certificate("n1", &["localhost".to_owned()], one_year_validity()),
@@ -217,7 +220,8 @@ fn a_key_that_never_leaves_its_owner_gets_a_certificate() {
     // Somebody else's key in it no longer fits the signature.
     let other = OwnKey::create().expect("a key").signing_request("王芳").expect("a request");
     let lines = |text: &str| text.lines().map(str::to_owned).collect::<Vec<_>>();
-    let (mut mixed, other) = (lines(&request), lines(&other));
+    let mut mixed = lines(&request);
+    let other = lines(&other);
     mixed[2].clone_from(&other[2]);
     assert!(matches!(super::parse_signing_request(mixed.join("\n").as_bytes()), Err(PkiError::NotARequest(_))));
     assert!(matches!(super::parse_signing_request(b"hello"), Err(PkiError::NotARequest(_))));

@@ -26,7 +26,8 @@ impl Reader {
     pub(super) fn read_token_info(&self, slot: Slot) -> Result<Info, Error> {
         let list_functions =
             self.0.C_GetFunctionList.as_ref().map_err(|_| Error::MissingSymbol("C_GetFunctionList"))?;
-        let (mut functions, mut info) = (std::ptr::null_mut(), CK_TOKEN_INFO::default());
+        let mut functions = std::ptr::null_mut();
+        let mut info = CK_TOKEN_INFO::default();
         // SAFETY: each call fills a value of ours that has the standard's type. The list lives as long as the module, which
         // `self` keeps loaded.
         unsafe {

@@ -95,7 +95,8 @@ impl Tries {
 
     /// Notes a try, or forbids it. `saw_wrong_pin` is the token's own word that its last login failed.
     pub(super) fn record_or_refuse_try(&self, writing: Writing, saw_wrong_pin: bool) -> Result<(), TokenError> {
-        let (failures, accepted) = (self.before.failures, self.was_pin_accepted(writing));
+        let failures = self.before.failures;
+        let accepted = self.was_pin_accepted(writing);
         // A power cut in the middle of a login must not keep a voter from its key. So a PIN that was right gets another try.
         let is_spent = failures > 0 && self.before.writing == writing && (!accepted || saw_wrong_pin);
         if is_spent || failures >= FAILURES_MAX {

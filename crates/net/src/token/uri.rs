@@ -45,7 +45,8 @@ impl FromStr for Uri {
     type Err = TokenError;
 
     fn from_str(text: &str) -> Result<Self, TokenError> {
-        let (text, malformed) = (text.trim(), || TokenError::Uri(msg!("token-uri-form")));
+        let text = text.trim();
+        let malformed = || TokenError::Uri(msg!("token-uri-form"));
         let rest = text.strip_prefix(SCHEME).filter(|rest| rest.len() <= BYTES_MAX && !rest.contains(char::is_control));
         let mut given = BTreeMap::new();
         for pair in rest.ok_or_else(malformed)?.split([';', '?', '&']).filter(|pair| !pair.is_empty()) {
@@ -56,7 +57,8 @@ impl FromStr for Uri {
             }
         }
         let mut need = |name| given.remove(name).ok_or_else(|| TokenError::Uri(msg!("token-uri-lacks", name)));
-        let (object, module) = (need("object")?, PathBuf::from(need("module-path")?));
+        let object = need("object")?;
+        let module = PathBuf::from(need("module-path")?);
         let pin_source = given.remove("pin-source").map(|path| PathBuf::from(path.trim_start_matches("file:")));
         // p11tool prints it. What the key is used for decides its class.
         given.remove("type");

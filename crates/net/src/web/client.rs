@@ -52,8 +52,8 @@ async fn post_without_redirects(
     content_type: &str,
     body: Vec<u8>,
 ) -> Result<(Reply, Option<Url>), AnyError> {
-    let (host, client) =
-        (url.host_str().unwrap_or_default(), client_builder_for_url(url).await?.timeout(TIMEOUT).build()?);
+    let host = url.host_str().unwrap_or_default();
+    let client = client_builder_for_url(url).await?.timeout(TIMEOUT).build()?;
     let mut request = client.post(url.clone()).header(header::CONTENT_TYPE, content_type).body(body);
     if let Some(path) = env::var_os("STRONGROOM_NETRC") {
         let logins = text_file::read(path).map_err(|error| format!("STRONGROOM_NETRC: {error}"))?;

@@ -19,7 +19,9 @@ const WEIGHED_BYTES_MIN: u64 = 1024;
 
 /// The weight of a request in JSON.
 pub(crate) fn json_weight(text: &[u8]) -> Result<u64, Refusal> {
-    let (mut weight, mut is_quoted, mut bytes) = (0, false, text.iter());
+    let mut weight = 0;
+    let mut is_quoted = false;
+    let mut bytes = text.iter();
     while let Some(byte) = bytes.next() {
         match (byte, is_quoted) {
             (b'"', _) => is_quoted = !is_quoted,
@@ -66,7 +68,8 @@ impl<F: Fn() -> Option<MessageDescriptor>> Scale<F> {
 
     /// The weight that this piece adds.
     pub(super) fn weigh_piece(&mut self, piece: &[u8]) -> Result<u64, Refusal> {
-        let (start, before) = (self.offset, self.weight);
+        let start = self.offset;
+        let before = self.weight;
         loop {
             self.offset = self.offset.max(self.skipped_to).min(start + piece.len() as u64);
             while self.open.pop_if(|(_, end)| *end <= self.offset).is_some() {
@@ -159,8 +162,8 @@ mod tests {
 
     fn weigh_in_pieces<Q: Call>(request: &Q, piece_bytes: usize) -> Result<u64, Refusal> {
         let length = u32::try_from(request.encoded_len()).expect("it is small").to_be_bytes();
-        let (body, mut scale) =
-            ([&[0], &length[..], &request.encode_to_vec()].concat(), Scale::new(|| request_descriptor(Q::PATH)));
+        let body = [&[0], &length[..], &request.encode_to_vec()].concat();
+        let mut scale = Scale::new(|| request_descriptor(Q::PATH));
         body.chunks(piece_bytes).map(|piece| scale.weigh_piece(piece)).sum()
     }
 
@@ -179,8 +182,8 @@ mod tests {
 
     #[test]
     fn a_short_request_with_very_many_entries_is_refused_in_every_encoding() {
-        let (request, of) =
-            (request_with_matters(80_000), request_descriptor(PostMattersRequest::PATH).expect("a call"));
+        let request = request_with_matters(80_000);
+        let of = request_descriptor(PostMattersRequest::PATH).expect("a call");
         assert!(weigh_in_pieces(&request, 16 << 10).is_err());
         assert!(protobuf_weight(&of, &prost::Message::encode_to_vec(&request)).is_err());
         assert!(json_weight(format!(r#"{{"matters":[{}{{}}]}}"#, "{},".repeat(80_000)).as_bytes()).is_err());

@@ -140,7 +140,8 @@ async fn begin_preview(caller: Caller, asked: BeginPreviewRequest) -> Result<Beg
     preview::check_item_count(&command.items)?;
     let answer = caller.submit_command(command).await?;
     let Answer::SessionBegun(session, seq) = answer else { return Err(unexpected_answer_error(&answer)) };
-    let (rows, mut items) = (caller.rows_without_access_check().await?, Vec::new());
+    let rows = caller.rows_without_access_check().await?;
+    let mut items = Vec::new();
     for item in session::SESSIONS.read(&*rows, &session)?.into_iter().flat_map(|row| row.items) {
         items.extend(ITEMS.read(&*rows, &item)?.map(|row| granted_item_to_wire(item, row)));
     }
@@ -151,7 +152,9 @@ fn list_unavailable_preview_items(
     look: &ReadContext<'_>,
     asked: CheckPreviewsRequest,
 ) -> Result<CheckPreviewsResponse, Stop> {
-    let (held, mut ended_item_ids, mut erased_item_ids) = (parse_item_ids(&asked.item_ids)?, Vec::new(), Vec::new());
+    let held = parse_item_ids(&asked.item_ids)?;
+    let mut ended_item_ids = Vec::new();
+    let mut erased_item_ids = Vec::new();
     preview::check_item_count(&held)?;
     for item in held {
         if preview::is_item_unavailable(look.rows, item)? {
@@ -175,7 +178,8 @@ async fn stream_footage(caller: Caller, asked: ReadRequest) -> Result<Answers<Re
     let pieces = caller.engine().read_range(ticket, asked.offset_bytes, asked.length_bytes)?;
     let node = Arc::clone(&caller.edge.node);
     let pieces = pieces.then(move |piece| {
-        let (caller, _slot) = (caller.clone(), &slot);
+        let caller = caller.clone();
+        let _slot = &slot;
         async move {
             match piece {
                 Ok(piece) => Ok(piece),

@@ -215,7 +215,8 @@ fn shard_fixity_of_activity(look: &ReadContext<'_>, report: &ActivityReport) -> 
     let is_out = |slot: &&strongroom_topology::Slot| {
         out.iter().any(|part| part.node == slot.node && part.disk.is_none_or(|disk| disk == slot.disk))
     };
-    let (mut steps_left, mut bad) = (FIXITY_STEPS_MAX, 0);
+    let mut steps_left = FIXITY_STEPS_MAX;
+    let mut bad = 0;
     for item in report.items.iter().filter(|item| item.counts && item.gone.is_none()) {
         let Some((volumes, steps)) = upload::volumes_and_step_count(rows, item.id, steps_left)? else {
             return Ok(Fixity::Unknown);
@@ -236,7 +237,8 @@ fn shard_fixity_of_activity(look: &ReadContext<'_>, report: &ActivityReport) -> 
 
 /// Newest first within a unit.
 fn list(look: &ReadContext<'_>, asked: ListActivitiesRequest) -> Result<ListActivitiesResponse, Stop> {
-    let (page, now) = (Page::from_request(asked.page_size, &asked.page_token), look.now()?);
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let now = look.now()?;
     let unit = OfUnit::requested_or_own(look, &asked.unit_id)?;
     let (reports, next_page_token) = page.fill_from_table(look.rows, &ACTIVITIES_BY_UNIT, &unit, |_, id| {
         let row = activity::read(look.rows, &id)?;
@@ -289,7 +291,8 @@ fn list_late_activities(look: &ReadContext<'_>, asked: ListLateRequest) -> Resul
     if !asked.month.is_empty() && format!("{}-01T00:00:00", asked.month).parse::<UnixMillis>().is_err() {
         return Err(Refusal::invalid(msg!("activity-month-invalid", month = Message::quoted(&asked.month))).into());
     }
-    let (page, now) = (Page::from_request(asked.page_size, &asked.page_token), look.now()?);
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let now = look.now()?;
     let unit = OfUnit::requested_or_own(look, &asked.unit_id)?;
     if asked.unlabelled || asked.page_token.starts_with(unassigned::TOKEN) {
         return unassigned::list_late_unassigned_recordings(look, &asked);
@@ -310,8 +313,8 @@ fn list_interruptions(
     look: &ReadContext<'_>,
     asked: ListInterruptionsRequest,
 ) -> Result<ListInterruptionsResponse, Stop> {
-    let (page, unit) =
-        (Page::from_request(asked.page_size, &asked.page_token), OfUnit::requested_or_own(look, &asked.unit_id)?);
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let unit = OfUnit::requested_or_own(look, &asked.unit_id)?;
     let (interruptions, next_page_token) = page.fill_from_table(look.rows, &INTERRUPTIONS, &unit, |key, row| {
         Ok(Some(shown::interruption_to_wire(&unit_name_from_key(&INTERRUPTIONS, key)?, &row)))
     })?;
@@ -319,8 +322,8 @@ fn list_interruptions(
 }
 
 fn list_exemptions(look: &ReadContext<'_>, asked: ListExemptionsRequest) -> Result<ListExemptionsResponse, Stop> {
-    let (page, unit) =
-        (Page::from_request(asked.page_size, &asked.page_token), OfUnit::requested_or_own(look, &asked.unit_id)?);
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let unit = OfUnit::requested_or_own(look, &asked.unit_id)?;
     let (exemptions, next_page_token) = page.fill_from_table(look.rows, &EXEMPTIONS, &unit, |key, row| {
         Ok(Some(shown::exemption_to_wire(&unit_name_from_key(&EXEMPTIONS, key)?, &row)))
     })?;
@@ -328,8 +331,8 @@ fn list_exemptions(look: &ReadContext<'_>, asked: ListExemptionsRequest) -> Resu
 }
 
 fn list_notices(look: &ReadContext<'_>, asked: ListNoticesRequest) -> Result<ListNoticesResponse, Stop> {
-    let (page, unit) =
-        (Page::from_request(asked.page_size, &asked.page_token), OfUnit::requested_or_own(look, &asked.unit_id)?);
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let unit = OfUnit::requested_or_own(look, &asked.unit_id)?;
     let (notices, next_page_token) = page.fill_from_table(look.rows, &NOTICES, &unit, |_, row| {
         let wanted = !asked.unseen_only || notice::awaits_review(look.rows, &row)?;
         let (prompts, next) = match wanted {

@@ -44,7 +44,8 @@ async fn probe_archive_and_build_proposal(
     caller: &Caller,
     asked: ProposeArchiveRequest,
 ) -> Result<ProposeArchive, Stop> {
-    let (node, settings) = (&caller.edge.node, asked.settings.map(ArchiveSettings::from));
+    let node = &caller.edge.node;
+    let settings = asked.settings.map(ArchiveSettings::from);
     let may = access::authorize(&*caller.rows_without_access_check().await?, &caller.key, Act::ArchivePropose)
         .is_ok_and(|by| by.unit.is_none());
     if let Some(settings) =
@@ -113,7 +114,9 @@ async fn checked_drill_command(caller: &Caller, asked: RecordDrillRequest) -> Re
 }
 
 fn list(look: &ReadContext<'_>, asked: ListArchivesRequest) -> Result<ListArchivesResponse, Stop> {
-    let (mut register, now, mut queued_item_ids) = (ArchiveRegister::read(look.rows)?, look.now()?, Vec::new());
+    let mut register = ArchiveRegister::read(look.rows)?;
+    let now = look.now()?;
+    let mut queued_item_ids = Vec::new();
     if !asked.queue_of.is_empty() {
         let queue = QUEUE.scan(look.rows, &register.find_by_name(&asked.queue_of)?.id, None, limits::PAGE_ROWS_MAX)?;
         queued_item_ids.extend(queue.into_iter().map(|(_, item)| item.into()));
@@ -125,8 +128,8 @@ fn list(look: &ReadContext<'_>, asked: ListArchivesRequest) -> Result<ListArchiv
         reason: said.reason,
         proposed_by: by.to_string(),
     };
-    let (concerns, rotated) =
-        (abandoned_archive_concerns(look.rows, &register)?, policies::last_key_rotation_seq(look.rows)?);
+    let concerns = abandoned_archive_concerns(look.rows, &register)?;
+    let rotated = policies::last_key_rotation_seq(look.rows)?;
     let times = [now, look.node.best_known_wall_time(look.rows)?];
     Ok(ListArchivesResponse {
         concerns: typed::messages_to_english(&concerns),
@@ -178,8 +181,9 @@ fn archive_to_wire(node: &Node, row: ArchiveRow, [now, wall]: [UnixMillis; 2], r
 
 /// The concerns about archives for `cluster status`.
 pub(super) fn status_concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
-    let (register, now, rotated) =
-        (ArchiveRegister::read(look.rows)?, look.now()?, policies::last_key_rotation_seq(look.rows)?);
+    let register = ArchiveRegister::read(look.rows)?;
+    let now = look.now()?;
+    let rotated = policies::last_key_rotation_seq(look.rows)?;
     let wall = look.node.best_known_wall_time(look.rows)?;
     Ok(register
         .archives
@@ -214,7 +218,8 @@ pub(crate) fn archive_concerns(
     [now, wall]: [UnixMillis; 2],
     rotated: Option<RecordSeq>,
 ) -> Vec<Message> {
-    let (archive, members) = (&row.name, crate::jobs::archive_members(node));
+    let archive = &row.name;
+    let members = crate::jobs::archive_members(node);
     let mut troubles = BTreeMap::<String, (&Message, Vec<_>)>::new();
     for ((id, _), why) in row.troubles.iter().filter(|((id, _), _)| members.iter().any(|member| member.node == *id)) {
         troubles.entry(why.render_english()).or_insert_with(|| (why, Vec::new())).1.push(*id);
@@ -229,7 +234,8 @@ pub(crate) fn archive_concerns(
         )
     });
     let forks = row.forks.iter().filter(|(_, fork)| !fork.is_discarded()).map(|(history, fork)| {
-        let (records, time) = (fork.tip.records, fork.tip.at);
+        let records = fork.tip.records;
+        let time = fork.tip.at;
         match fork.tip.is_later {
             true => msg!("archive-cluster-replaced", archive, history, records, time),
             false => msg!("archive-history-left-behind", archive, history, records, time),
@@ -293,7 +299,8 @@ pub(super) fn item_archive_states(rows: &dyn Rows, item: ItemId) -> Result<Vec<A
             Some(copy) if copy.is_lost_or_damaged() => ArchivedState::Missing.name(),
             Some(_) | None => ArchivedState::NotArchived.name(),
         };
-        let (copy, mut locks) = (copy.filter(|copy| copy.is_archived(&archive)), Vec::new());
+        let copy = copy.filter(|copy| copy.is_archived(&archive));
+        let mut locks = Vec::new();
         for extent in copy.iter().flat_map(|copy| &copy.extents) {
             locks.extend(PACKS.read(rows, &(archive.id, extent.pack))?.map(|pack| pack.locked_until.0));
         }

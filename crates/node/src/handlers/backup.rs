@@ -91,7 +91,8 @@ async fn stream_new_backup(caller: Caller, asked: TakeBackupRequest) -> Result<A
     };
     let (pieces, queue) = mpsc::channel(PIECES_AHEAD);
     tokio::task::spawn_blocking(move || {
-        let (_slot, present) = (slot, BTreeSet::from_iter(asked.present_parts));
+        let _slot = slot;
+        let present = BTreeSet::from_iter(asked.present_parts);
         let send = |piece: Vec<u8>| {
             pieces.blocking_send(Ok(TakeBackupResponse { head: None, data: piece.into() })).map_err(io::Error::other)
         };
@@ -122,7 +123,8 @@ fn folder_to_wire(row: FolderRow) -> BackupFolder {
 }
 
 fn list_orphaned_shards(look: &ReadContext<'_>, _: ListStraysRequest) -> Result<ListStraysResponse, Stop> {
-    let (mut waiting, mut absent) = (BTreeSet::new(), Vec::new());
+    let mut waiting = BTreeSet::new();
+    let mut absent = Vec::new();
     let away = strongroom_topology::unreachable::unreachable_nodes_and_disks(look.rows)?;
     let is_lost = |node: NodeId| away.iter().any(|row| row.lost && (row.part.node, row.part.disk) == (node, None));
     for node in read::nodes(look.rows)?.iter().filter(|node| node.state != NodeState::Removed && !is_lost(node.id)) {

@@ -56,7 +56,8 @@ service! { catalog_service_server::CatalogService, caller, asked;
         caller.read_authorized(Reading::for_item(Act::ItemRecords, id), id, list_item_records).await?
     };
     trigger_item(TriggerItemRequest) => {
-        let (item, whole_activity) = (parse_item_id(&asked.item_id)?, !asked.only_this);
+        let item = parse_item_id(&asked.item_id)?;
+        let whole_activity = !asked.only_this;
         let command = TriggerItem { item, code: asked.code, basis: asked.basis, whole_activity };
         let record_seq = caller.commit_for_record_seq(command).await?;
         let rows = caller.rows_without_access_check().await?;
@@ -67,7 +68,8 @@ service! { catalog_service_server::CatalogService, caller, asked;
         Response { record_seq, activity_ids: to_strings(&activities) }
     };
     restrict_item(RestrictItemRequest) => {
-        let (item, kind) = (parse_item_id(&asked.item_id)?, Some(parse_restriction_kind(&asked.kind)?));
+        let item = parse_item_id(&asked.item_id)?;
+        let kind = Some(parse_restriction_kind(&asked.kind)?);
         let record_seq = caller.commit_for_record_seq(RestrictItem { item, kind, reason: asked.reason }).await?;
         let also_item_ids = caller.read_authorized(Act::ItemShow, (item, RecordSeq(record_seq)), recording::members_sharing_restriction).await?;
         Response { record_seq, also_item_ids }
@@ -86,7 +88,8 @@ let missing = quarantine::describe_missing_releases(&*caller.rows_without_access
 }
 
 async fn lift_restriction(caller: Caller, asked: UnrestrictItemRequest) -> Result<UnrestrictItemResponse, Stop> {
-    let (item, reason) = (parse_item_id(&asked.item_id)?, asked.reason);
+    let item = parse_item_id(&asked.item_id)?;
+    let reason = asked.reason;
     let kind = (!asked.kind.is_empty()).then(|| parse_restriction_kind(&asked.kind)).transpose()?;
     let command: Command = match (kind, asked.restriction_record_seq.map(RecordSeq)) {
         (None, None) => RestrictItem { item, kind, reason }.into(),
@@ -105,7 +108,8 @@ fn parse_classify_command(asked: ClassifyItemRequest) -> Result<ClassifyItem, Re
         return Err(Refusal::invalid(msg!("class-set-and-lifted")));
     }
     let (field, name) = if lifts { ("lifted_class", &asked.lifted_class) } else { ("class", &asked.class) };
-    let (item, names) = (parse_item_id(&asked.item_id)?, Class::ALL.map(Class::name));
+    let item = parse_item_id(&asked.item_id)?;
+    let names = Class::ALL.map(Class::name);
     Ok(ClassifyItem {
         item,
         class: convert::parse_choice_by_name(field, name, Class::from_name, &names)?,
@@ -325,8 +329,10 @@ impl Filter {
 /// Newest first within a unit, by seal time. A list filtered by period, without device or activity, is ordered by the
 /// start of the recording, and one that is filtered only by the end of retention by the start of that.
 fn list_items(look: &ReadContext<'_>, asked: ListItemsRequest) -> Result<ListItemsResponse, Stop> {
-    let (filter, unit) = (Filter::parse(&asked)?, OfUnit::requested_or_own(look, &asked.unit_id)?);
-    let (keepers, mut names) = (ReasonsToKeep::load(look.rows)?, ItemNamer::default());
+    let filter = Filter::parse(&asked)?;
+    let unit = OfUnit::requested_or_own(look, &asked.unit_id)?;
+    let keepers = ReasonsToKeep::load(look.rows)?;
+    let mut names = ItemNamer::default();
     let latest = convert::parse_optional_instant("kept_until_max_unix_ms", asked.kept_until_max_unix_ms)?;
     let latest = if asked.due { Some(disposal::require_trusted_now(look.rows)?) } else { latest };
     let page = Page::from_request(asked.page_size, &asked.page_token);
@@ -350,7 +356,8 @@ fn list_items(look: &ReadContext<'_>, asked: ListItemsRequest) -> Result<ListIte
         }
         item_to_wire(look, &keepers, &mut names, id, &row).map(Some)
     };
-    let (period, is_indexed) = (filter.period, index::is_backfill_complete(look.rows)?);
+    let period = filter.period;
+    let is_indexed = index::is_backfill_complete(look.rows)?;
     let few = match &filter.activity {
         Some(activity) => items_of_activity(look.rows, activity)?,
         None if !filter.name.is_empty() => search::items_by_file_name_or_id(look.rows, &filter.name)?,
@@ -428,7 +435,9 @@ fn list_item_records(look: &ReadContext<'_>, id: ItemId) -> Result<ListItemRecor
     // An item's records stay readable after the item is gone.
     let unit = item::unit_of(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-sealed-item", item = id)))?;
     check_rights_over_item_of_unit(rows, &look.principal, id, &unit)?;
-    let (mut records, mut bytes, mut after) = (Vec::new(), 0, None::<Vec<u8>>);
+    let mut records = Vec::new();
+    let mut bytes = 0;
+    let mut after = None::<Vec<u8>>;
     loop {
         let found = RECORDS_BY_ITEM.scan(rows, &id, after.as_deref(), limits::PAGE_ROWS_MAX)?;
         let are_last = found.len() < limits::PAGE_ROWS_MAX;

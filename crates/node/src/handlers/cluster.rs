@@ -116,7 +116,8 @@ service! { cluster_service_server::ClusterService, caller, asked;
 }
 
 async fn plan_voter_change(caller: Caller, asked: PlanVoterRequest) -> Result<PlanVoterResponse, Stop> {
-    let (replaced, count) = ((NodeId(asked.old_node_id), NodeId(asked.new_node_id)), asked.voter_count as usize);
+    let replaced = (NodeId(asked.old_node_id), NodeId(asked.new_node_id));
+    let count = asked.voter_count as usize;
     let catalog = Arc::clone(&caller.edge.node.catalog);
     let wanted = match count {
         0 => Vec::new(),
@@ -125,7 +126,8 @@ async fn plan_voter_change(caller: Caller, asked: PlanVoterRequest) -> Result<Pl
                 .read_authorized(Act::ClusterStatus, (), |look, ()| Ok(topology_voters::voter_candidates(look.rows)?));
             let nodes = nodes.await?;
             let could_vote = |node: &NodeRow| {
-                let (catalog, id) = (Arc::clone(&catalog), node.id);
+                let catalog = Arc::clone(&catalog);
+                let id = node.id;
                 async move { catalog.check_voter_candidate(id).await.is_ok().then_some(id) }
             };
             let living = nodes.iter().filter(|node| node.state == NodeState::InService).take(ASKED_MAX);
@@ -188,10 +190,8 @@ pub(super) fn show_status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Resul
     let clock = clock::read(rows)?;
     let counters = COUNTERS.read(rows, &())?.unwrap_or_default();
     let nodes = read::nodes(rows)?;
-    let (risks, repair_queue) = (
-        machines::redundancy_risks(node, rows, &machines::unreadable_nodes_and_disks(node, &nodes))?,
-        faults::queued_repair_count(rows)?,
-    );
+    let risks = machines::redundancy_risks(node, rows, &machines::unreadable_nodes_and_disks(node, &nodes))?;
+    let repair_queue = faults::queued_repair_count(rows)?;
     let shown = nodes.iter().filter(|row| row.state != NodeState::Removed);
     let concerns = machines::status_concerns(look, &nodes, &risks, repair_queue)?;
     let shown = shown.map(|row| node_status(node, rows, row, &raft)).collect::<Result<Vec<_>, _>>()?;
@@ -255,7 +255,8 @@ async fn show_local_raft_view(caller: &Caller, _: ShowViewRequest) -> Result<Sho
 }
 
 fn announced_maintenances(look: &ReadContext<'_>, nodes: &[NodeRow]) -> Result<Vec<Maintenance>, RowError> {
-    let (now, mut found) = (look.now()?, Vec::new());
+    let now = look.now()?;
+    let mut found = Vec::new();
     for node in nodes.iter().filter(|row| row.state != NodeState::Removed) {
         found.extend(MAINTENANCES.read(look.rows, &node.id)?.filter(|row| row.until > now).map(|row| Maintenance {
             node: node.id.to_string(),
@@ -270,7 +271,8 @@ fn announced_maintenances(look: &ReadContext<'_>, nodes: &[NodeRow]) -> Result<V
 
 fn reencoding_status(node: &Node, rows: &dyn Rows) -> Result<Option<Reencoding>, RowError> {
     let kept = narrow::read_reencodings(rows)?.into_iter().filter(|row| row.stage != narrow::Stage::Released);
-    let (narrow_bytes, kept_bytes) = (narrow::bytes_awaiting_reencoding(rows)?, kept.map(|row| row.moved_bytes).sum());
+    let narrow_bytes = narrow::bytes_awaiting_reencoding(rows)?;
+    let kept_bytes = kept.map(|row| row.moved_bytes).sum();
     let waits = narrow_bytes > 0 && !jobs::reencoding::can_proceed(node, rows)?;
     Ok((narrow_bytes > 0 || kept_bytes > 0).then_some(Reencoding { narrow_bytes, kept_bytes, waits }))
 }
@@ -345,7 +347,8 @@ fn voter_plan_from_rows(
     let now = machine::current_voter_facts(rows, replaced, &wanted)?;
     let after = voters::voters_after(replaced, &wanted, &now.voters);
     let numbers = |voters: &[NodeId]| voters.iter().map(|voter| voter.0).collect::<Vec<_>>();
-    let (voters_before, voters_after) = (numbers(&now.voters), numbers(&after));
+    let voters_before = numbers(&now.voters);
+    let voters_after = numbers(&after);
     let before = policies::current_policy_text(rows)?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?;
     let before = Policy::parse_canonical(&before).map_err(|error| Refusal::invalid(argument!(error)))?;
     let planned = PlanVoterResponse {
@@ -376,7 +379,8 @@ fn newly_quorum_critical_district(rows: &dyn Rows, before: &[u64], after: &[u64]
 }
 
 fn list_voter_changes(look: &ReadContext<'_>, _: ListVoterChangesRequest) -> Result<ListVoterChangesResponse, Stop> {
-    let (rows, members) = (look.rows, look.node.metastore.members());
+    let rows = look.rows;
+    let members = look.node.metastore.members();
     let unsettled = policies::unsettled_change(rows)?.is_some();
     let group_follows = !members.changing && members.voters == read::voters(rows)?.into_iter().collect();
     // Changes run one at a time, so the change in progress is the newest approved one.

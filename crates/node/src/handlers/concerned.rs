@@ -124,7 +124,8 @@ impl<'a> Concerned<'a> {
 
     fn add_items_matching_queries(&mut self, hold: &HoldRow) -> Result<(), RowError> {
         let rows = self.rows;
-        let (queries, keepers) = (QueryMatcher::new(rows, hold.queries.iter().cloned())?, ReasonsToKeep::load(rows)?);
+        let queries = QueryMatcher::new(rows, hold.queries.iter().cloned())?;
+        let keepers = ReasonsToKeep::load(rows)?;
         // Such an item can be held for the sake of one that is gone, and that this search does not meet.
         let is_heir = |row: &ItemRow| {
             row.has_returned_after_disposal() || row.description.derived.is_some() || row.description.is_companion()

@@ -54,7 +54,8 @@ fn show(look: &ReadContext<'_>, id: CorrectionId) -> Result<ShowCorrectionRespon
 }
 
 fn list(look: &ReadContext<'_>, asked: ListCorrectionsRequest) -> Result<ListCorrectionsResponse, Stop> {
-    let (page, t) = (Page::from_request(asked.page_size, &asked.page_token), clock::read(look.rows)?.t);
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let t = clock::read(look.rows)?.t;
     let (corrections, next_page_token) =
         page.fill_from_table(look.rows, &CORRECTIONS, &(), |_, row| Ok(Some(correction_to_wire(&row, t))))?;
     Ok(ListCorrectionsResponse { corrections, next_page_token })

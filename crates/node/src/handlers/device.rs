@@ -221,7 +221,8 @@ fn list_device_ties_of_person(look: &ReadContext<'_>, person: PrincipalId) -> Re
 }
 
 fn list_custodian_terms(look: &ReadContext<'_>, unit: UnitId) -> Result<ListKeepersResponse, Stop> {
-    let (row, now) = (KEEPERS.read(look.rows, &unit)?.unwrap_or_default(), look.now()?);
+    let row = KEEPERS.read(look.rows, &unit)?.unwrap_or_default();
+    let now = look.now()?;
     let custodian = row.custodian_at(now).map(|term| term.seq);
     let term = |term: &CustodianTerm| custodian_term_to_wire(term, custodian == Some(term.seq), now);
     Ok(ListKeepersResponse { terms: row.terms.iter().map(term).collect() })

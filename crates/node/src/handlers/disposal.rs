@@ -42,7 +42,8 @@ service! { disposal_service_server::DisposalService, caller, asked;
             Ok(ProposedItem { item: convert::parse_fixed_bytes("items", &item.item_id)?, basis: item.basis })
         };
         let items = asked.items.into_iter().map(item).collect::<Result<_, Refusal>>()?;
-        let (batch, series) = (ProposeDisposal { items, basis: asked.basis }, convert::parse_optional_text("series_id", &asked.series_id)?);
+        let batch = ProposeDisposal { items, basis: asked.basis };
+        let series = convert::parse_optional_text("series_id", &asked.series_id)?;
         let command: Command = if asked.opens_series || series.is_some() { ProposeSeries { series, batch }.into() } else { batch.into() };
         Response { disposal: commit_step(&caller, command).await? }
     };
@@ -84,7 +85,8 @@ service! { disposal_service_server::DisposalService, caller, asked;
         }
     };
     close_lost(CloseLostRequest) => {
-        let (fate, is_whole_node) = (MediumFate::from_wire(&asked.fate)?, matches!(asked.lost, Some(Lost::RemovedNodeId(_))));
+        let fate = MediumFate::from_wire(&asked.fate)?;
+        let is_whole_node = matches!(asked.lost, Some(Lost::RemovedNodeId(_)));
         let command = CloseLost { keeper: parse_erasure_site(asked.lost)?, reason: asked.reason, fate, is_whole_node };
         // Asked first, because the command overwrites the signatures that it contradicts.
         let replaced = closing::describe_signatures_to_be_replaced(&*caller.rows_without_access_check().await?, &command)?;
@@ -133,7 +135,9 @@ fn parse_erasure_site(lost: Option<Lost>) -> Result<ErasureSite, Refusal> {
 }
 
 fn plan_disposal(look: &ReadContext<'_>, asked: PlanDisposalRequest) -> Result<PlanDisposalResponse, Stop> {
-    let (rows, max, named) = (look.rows, limits::DISPOSAL_ITEMS_MAX, asked.item_ids.len());
+    let rows = look.rows;
+    let max = limits::DISPOSAL_ITEMS_MAX;
+    let named = asked.item_ids.len();
     if named > max {
         return Err(Refusal::invalid(msg!("disposal-batch-over-limit", max, count = named)).into());
     }
@@ -146,7 +150,9 @@ fn plan_disposal(look: &ReadContext<'_>, asked: PlanDisposalRequest) -> Result<P
         None => (parse_item_ids(&asked.item_ids)?, None),
     };
     let keepers = ReasonsToKeep::load(rows)?;
-    let (mut items, mut going, mut bytes) = (Vec::new(), Vec::new(), 0);
+    let mut items = Vec::new();
+    let mut going = Vec::new();
+    let mut bytes = 0;
     for id in ids {
         let mut planned = PlannedItem { item_id: id.into(), verdict: Some(Verdict::default()), ..Default::default() };
         planned.rectify_by_unix_ms = inspection_rectification_deadline(look, id)?;

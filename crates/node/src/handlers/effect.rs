@@ -53,7 +53,8 @@ pub(super) async fn preview(
 
 /// None if the call's handler refuses it.
 async fn capture_command_of_call(caller: &Caller, head: &Request<()>, call: Call) -> Option<Command> {
-    let (edge, slot) = (&caller.edge, Intercepted::default());
+    let edge = &caller.edge;
+    let slot = Intercepted::default();
     match call {
         Call::UnrestrictItem(asked) => drop(edge.unrestrict_item(build_intercepted_request(head, &slot, asked)).await),
         Call::ClassifyItem(asked) => drop(edge.classify_item(build_intercepted_request(head, &slot, asked)).await),
@@ -106,7 +107,8 @@ fn compare_before_and_after(
     };
     let Scope { concerned, receiver, notes } = scope::items_affected_by_command(look, command)?;
     let comparison = Comparison::new(look, after.rows, receiver)?;
-    let (mut told, mut found) = (PreviewEffectResponse { cut: concerned.is_cut, ..Default::default() }, Vec::new());
+    let mut told = PreviewEffectResponse { cut: concerned.is_cut, ..Default::default() };
+    let mut found = Vec::new();
     let deadline = Instant::now() + COMPARING_MAX;
     for (index, id) in concerned.items.into_iter().enumerate() {
         if index > 0 && Instant::now() >= deadline {

@@ -89,10 +89,13 @@ pub(super) fn estimate_reencoding_work(
 
 /// The nodes share the items, so each district reads and writes an equal part.
 fn estimate_reencoding_bytes(rows: &dyn Rows, volumes: &[VolumeRow]) -> Result<NarrowFootage, RowError> {
-    let (nodes, classes) = (read::nodes(rows)?, read::classes(rows)?);
+    let nodes = read::nodes(rows)?;
+    let classes = read::classes(rows)?;
     let in_service = nodes.iter().filter(|node| node.state == NodeState::InService);
     let districts: BTreeSet<_> = in_service.map(|node| &node.district).collect();
-    let (parts, mut footage, mut crossing_bytes) = (districts.len().max(1) as u64, NarrowFootage::default(), 0);
+    let parts = districts.len().max(1) as u64;
+    let mut footage = NarrowFootage::default();
+    let mut crossing_bytes = 0;
     for volume in volumes {
         let Some(class) = classes.iter().find(|class| class.name == volume.class) else { continue };
         let bytes = match narrow::reencoding_of_volume(rows, volume.id)? {
@@ -150,7 +153,8 @@ fn duration_under_limit_ms(
     };
     let day: Vec<_> = (0..DAY_MS / MINUTE_MS).map(parts_a_ms).collect();
     let parts_a_day = day.iter().sum::<u128>() * MINUTE;
-    let (mut ms, mut left) = (WHOLE / parts_a_day * u128::from(DAY_MS.unsigned_abs()), WHOLE % parts_a_day);
+    let mut ms = WHOLE / parts_a_day * u128::from(DAY_MS.unsigned_abs());
+    let mut left = WHOLE % parts_a_day;
     for rate in day {
         let worked_ms = (left / rate).min(MINUTE);
         ms += worked_ms;

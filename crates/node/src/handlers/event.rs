@@ -33,8 +33,10 @@ fn list(look: &ReadContext<'_>, asked: ListEventsRequest) -> Result<ListEventsRe
         (after, false) => first_seq_after_cursor(look.rows, after)?,
         (_, true) => return Err(Refusal::invalid(msg!("feed-cursor-and-from-now")).into()),
     };
-    let (end, wanted) = (size.min(next + page::ROWS_MAX as u64), page::effective_page_size(asked.page_size));
-    let (mut events, mut bytes) = (Vec::new(), 0);
+    let end = size.min(next + page::ROWS_MAX as u64);
+    let wanted = page::effective_page_size(asked.page_size);
+    let mut events = Vec::new();
+    let mut bytes = 0;
     while next < end && events.len() < wanted && bytes < page::BYTES_MAX / 8 {
         let seq = RecordSeq(next);
         if let Some((_, record)) = record::read(look.rows, seq)?
@@ -69,7 +71,8 @@ fn audit_event(look: &ReadContext<'_>, seq: RecordSeq) -> Result<Event, Stop> {
 
 /// The event of a record, with what the caller may see of it. None if it is no event, or none for this caller.
 fn event_of_record(look: &ReadContext<'_>, record: &Record) -> Result<Option<Event>, Stop> {
-    let (rows, who) = (look.rows, &look.principal);
+    let rows = look.rows;
+    let who = &look.principal;
     let may = |act: Act| who.roles.iter().any(|role| *role == Role::System || act.roles().contains(role));
     let Some((kind, _, subject)) = event_kind_act_and_subject(record).filter(|(_, shown_by, _)| may(*shown_by)) else {
         return Ok(None);
@@ -199,7 +202,8 @@ fn first_seq_after_cursor(rows: &dyn Rows, after: &str) -> Result<u64, Stop> {
     }
     // The oldest restore since then is where the reader's history and this one part. A restore's record has about the
     // time of its backup, so the signatures say when it was. If their clocks were wrong, the newest restore is taken.
-    let (mut parted, trial_ms) = (None, strongroom_custody::base::clock::read(rows)?.trial_ms);
+    let mut parted = None;
+    let trial_ms = strongroom_custody::base::clock::read(rows)?.trial_ms;
     for (_, row) in RESTORES.scan(rows, &(), None, limits::PAGE_ROWS_MAX)?.iter().filter(|(_, row)| row.seq.0 <= seq) {
         let order = record::read(rows, row.seq)?
             .and_then(|(_, record)| restore::read_restore_order(&record.to_bytes()).ok()?);

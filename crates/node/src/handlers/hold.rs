@@ -116,7 +116,8 @@ fn show(look: &ReadContext<'_>, (id, asked): (HoldId, ShowHoldRequest)) -> Resul
 }
 
 fn list(look: &ReadContext<'_>, asked: ListHoldsRequest) -> Result<ListHoldsResponse, Stop> {
-    let (page, now) = (Page::from_request(asked.page_size, &asked.page_token), look.now()?);
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let now = look.now()?;
     let wanted = |row: &HoldRow| asked.released_too || row.is_in_force();
     let (holds, next_page_token) = page.fill_from_table(look.rows, &HOLDS, &(), |_, row| {
         wanted(&row).then(|| hold_to_wire(look.rows, &look.principal, &row, now)).transpose()
@@ -163,7 +164,8 @@ impl<'a> Count<'a> {
         (scope, of_gone): (&HoldScope, &BTreeSet<strongroom_types::ActivityId>),
         who: &'a PrincipalRow,
     ) -> Result<Counts, Stop> {
-        let (seen, counts) = (BTreeSet::new(), Counts::default());
+        let seen = BTreeSet::new();
+        let counts = Counts::default();
         let mut count = Self {
             rows,
             keepers: ReasonsToKeep::load(rows)?,
@@ -213,7 +215,8 @@ impl<'a> Count<'a> {
 
     fn count_items_matching_queries(&mut self, queries: &[HoldQuery]) -> Result<(), RowError> {
         let selector = QueryMatcher::new(self.rows, queries.iter().cloned())?;
-        let (mut after, mut looked) = (None::<Vec<u8>>, 0_u64);
+        let mut after = None::<Vec<u8>>;
+        let mut looked = 0_u64;
         loop {
             let page = ITEMS_BY_UNIT.scan(self.rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
             let Some((last, _)) = page.last() else { return Ok(()) };

@@ -119,7 +119,8 @@ fn list(look: &ReadContext<'_>, asked: ListHoldersRequest) -> Result<ListHolders
 }
 
 fn list_own_copies(look: &ReadContext<'_>, asked: ListOwnCopiesRequest) -> Result<(Vec<RegisteredCopy>, Bytes), Stop> {
-    let (store, name) = (parse_store_id(&asked.store)?, &look.principal.id);
+    let store = parse_store_id(&asked.store)?;
+    let name = &look.principal.id;
     let found = holders::holders_of_principal(look.rows, name)?.into_iter().find(|row| row.store == store);
     let holder = found.ok_or_else(|| Refusal::not_found(msg!("the-holder", holder = name)))?;
     read_page_of_copies(look, &holder.id, asked.ordered_only, &Page::from_request(asked.page_size, &asked.page_token))

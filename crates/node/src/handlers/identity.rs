@@ -71,14 +71,16 @@ service! { identity_service_server::IdentityService, caller, asked;
 }
 
 fn who_am_i(look: &ReadContext<'_>, key: &KeyHash) -> Result<WhoAmIResponse, Stop> {
-    let (rows, me) = (look.rows, &look.principal);
+    let rows = look.rows;
+    let me = &look.principal;
     let unit = match &me.unit {
         Some(unit) => UNITS.read(rows, unit)?,
         None => UNITS.scan(rows, &(), None, 1)?.pop().map(|(_, row)| row),
     };
     let profile = unit.as_ref().map(|unit| newest_profile(rows, &unit.profile)).transpose()?;
-    let (login, set, trial_ms) =
-        (LOGINS.read(rows, key)?, console::current_console_list(rows)?, clock::read(rows)?.trial_ms);
+    let login = LOGINS.read(rows, key)?;
+    let set = console::current_console_list(rows)?;
+    let trial_ms = clock::read(rows)?.trial_ms;
     let allowed = Act::ALL.iter().filter(|act| me.roles.iter().any(|role| act.roles().contains(role)));
     let nodes = look.node.directory.nodes();
     Ok(WhoAmIResponse {

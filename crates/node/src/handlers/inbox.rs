@@ -36,7 +36,8 @@ fn add_device_move_details(look: &ReadContext<'_>, entry: &mut Entry) -> Result<
         return Ok(());
     };
     if let Some(RecordedMove { from, reason, backdated_to }) = device::read_move_from_ledger(look.rows, seq)? {
-        let (device, time) = (&entry.text, backdated_to.or(entry.since).unwrap_or_default());
+        let device = &entry.text;
+        let time = backdated_to.or(entry.since).unwrap_or_default();
         entry.concern = msg!("device-came-from-unit", device, unit = from, time, reason);
     }
     Ok(())

@@ -154,7 +154,8 @@ async fn fetch_receipt(caller: Caller, asked: FetchReceiptRequest) -> Result<Fet
             // A station that does not ask for the check would clear its card on this receipt, although the item is
             // lost.
             if item::loss::LOSSES.read(look.rows, &id)?.is_some() {
-                let (message, remedy) = (msg!("item-bytes-lost", item = id), msg!("hint-recover-from-this-file"));
+                let message = msg!("item-bytes-lost", item = id);
+                let remedy = msg!("hint-recover-from-this-file");
                 return Err(Refusal::new(Reason::ShardsMissing, Rule::G1, message, remedy).into());
             }
             return Ok(row.seq);
@@ -248,7 +249,8 @@ async fn receive_until_stream_end(
     if stream.is_fully_received() {
         return Ok(None);
     }
-    let (mut told, mut told_at) = (stream.committed_bytes(), Instant::now());
+    let mut told = stream.committed_bytes();
+    let mut told_at = Instant::now();
     let mut seal = None;
     loop {
         // Only waiting is cancelled, never a push. A message that has arrived is taken before a takeover or a hang-up
@@ -289,7 +291,8 @@ async fn wait_with_keep_alives<T>(
     mut work: impl Future<Output = T> + Unpin,
 ) -> T {
     loop {
-        let (node, since) = (&caller.edge.node, Instant::now());
+        let node = &caller.edge.node;
+        let since = Instant::now();
         if let Ok(done) = tokio::time::timeout(crate::lines::REASSURE_EVERY, &mut work).await {
             return done;
         }

@@ -167,7 +167,8 @@ fn parse_result_command(asked: RecordResultRequest) -> Result<RecordResult, Refu
 
 fn show_result_sheet(look: &ReadContext<'_>, asked: ShowSheetRequest) -> Result<ShowSheetResponse, Stop> {
     let of = parse_inspection_id(asked.inspection)?;
-    let (rows, now) = (look.rows, look.node.system.clock.wall());
+    let rows = look.rows;
+    let now = look.node.system.clock.wall();
     let sheet = inspection::build_sheet(rows, of)?;
     draw::check_unit_or_agency_rights(&look.principal, sheet.subject.unit.as_ref())?;
     let (ratio_percent, seed) = match of {
@@ -198,7 +199,8 @@ fn show_result_sheet(look: &ReadContext<'_>, asked: ShowSheetRequest) -> Result<
         }
     }
     let mut rest = sheet.lines.iter().skip(asked.first_line_index.unwrap_or_default() as usize);
-    let (mut lines, mut bytes) = (Vec::new(), 0);
+    let mut lines = Vec::new();
+    let mut bytes = 0;
     while (asked.first_line_index.is_none() || bytes <= super::page::BYTES_MAX)
         && let Some((item, entries)) = rest.next()
     {

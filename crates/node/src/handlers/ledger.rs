@@ -102,9 +102,12 @@ fn previous_digest_seq(record: &Record) -> Option<RecordSeq> {
 }
 
 fn list_retention_rows(look: &ReadContext<'_>, asked: ListRetainedRequest) -> Result<ListRetainedResponse, Stop> {
-    let (rows, wanted) = (look.rows, page::effective_page_size(asked.page_size));
+    let rows = look.rows;
+    let wanted = page::effective_page_size(asked.page_size);
     let found = retained::read_page(rows, &asked.after, wanted)?;
-    let (mut is_last, mut bytes, mut shown) = (found.len() < wanted, 0, Vec::new());
+    let mut is_last = found.len() < wanted;
+    let mut bytes = 0;
+    let mut shown = Vec::new();
     for (key, value) in found {
         if bytes > page::BYTES_MAX {
             is_last = false;
@@ -132,7 +135,8 @@ fn list_records(look: &ReadContext<'_>, asked: ListRecordsRequest) -> Result<Lis
     let ledger_size = tree::size(look.rows)?;
     let wanted = page::effective_page_size(asked.page_size) as u64;
     let end = asked.from_seq.saturating_add(wanted).min(ledger_size);
-    let (mut records, mut bytes) = (Vec::new(), 0);
+    let mut records = Vec::new();
+    let mut bytes = 0;
     for seq in asked.from_seq..end {
         let record = record_with_leaf_to_wire(look.rows, RecordSeq(seq))?;
         bytes += record.encoded_len();
@@ -153,7 +157,8 @@ fn record_with_leaf_to_wire(rows: &dyn Rows, seq: RecordSeq) -> Result<LedgerRec
 
 /// A `.tlog-proof` file under the newest checkpoint.
 fn inclusion_proof(look: &ReadContext<'_>, asked: ProveInclusionRequest) -> Result<ProveInclusionResponse, Stop> {
-    let (rows, seq) = (look.rows, RecordSeq(asked.seq));
+    let rows = look.rows;
+    let seq = RecordSeq(asked.seq);
     let checkpoint = newest_checkpoint(rows)?;
     if seq.0 >= tree::size(rows)? {
         return Err(Refusal::not_found(msg!("the-ledger-record", record = seq)).into());

@@ -44,7 +44,8 @@ service! { loss_service_server::LossService, caller, asked;
     };
     show_freeze(ShowFreezeRequest) => caller.read_authorized(Act::LossList, asked, show_freeze).await?;
     transfer_disk(TransferDiskRequest) => {
-        let (disk, to) = (convert::parse_fixed_bytes("disk_id", &asked.disk_id)?, NodeId(asked.node_id));
+        let disk = convert::parse_fixed_bytes("disk_id", &asked.disk_id)?;
+        let to = NodeId(asked.node_id);
         let record_seq = caller.commit_for_record_seq(Box::new(TransferDisk { disk, to, reason: asked.reason, impossible: None })).await?;
         let taker = read::node(&*caller.rows_without_access_check().await?, to)?;
         Response { record_seq, transferred: taker.is_some_and(|row| row.disks.iter().any(|own| own.id == disk)) }
@@ -55,7 +56,8 @@ fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesRe
     let unit: Option<UnitId> = convert::parse_optional_text("unit_id", &asked.unit_id)?;
     let case: Option<CaseId> = convert::parse_optional_text("case_id", &asked.case_id)?;
     let hold: Option<HoldId> = convert::parse_optional_text("hold_id", &asked.hold_id)?;
-    let (page, keepers) = (Page::from_request(asked.page_size, &asked.page_token), ReasonsToKeep::load(look.rows)?);
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let keepers = ReasonsToKeep::load(look.rows)?;
     let sees_items = look.principal.roles.iter().any(|role| Act::ItemShow.roles().contains(role));
     // Refuse a filter that cannot match for this caller: its empty result would suggest that nothing is lost.
     if !sees_items && (case.is_some() || hold.is_some()) {

@@ -58,7 +58,8 @@ pub(super) fn build_change_command(
     asked: ChangeMachineRequest,
 ) -> Result<Box<ChangeMachine>, Refusal> {
     let change = parse_machine_change(&asked.change, asked.lost_in_ms)?;
-    let (node, disk) = (NodeId(asked.node_id), parse_optional_disk_id(&asked.disk_id)?);
+    let node = NodeId(asked.node_id);
+    let disk = parse_optional_disk_id(&asked.disk_id)?;
     let impossible = match change {
         MachineChange::LostIn(_) => refuse_if_still_answering(&caller.edge.node, node, disk).err(),
         MachineChange::Drain
@@ -111,7 +112,8 @@ pub(super) fn build_apply_plan_command(caller: &Caller, asked: ApplyPlanRequest)
 
 fn parse_planned_changes(asked: &[WireChange]) -> Result<Vec<PlannedChange>, Refusal> {
     let planned = |asked: &WireChange| {
-        let (node, disk) = (NodeId(asked.node_id), parse_optional_disk_id(&asked.disk_id)?);
+        let node = NodeId(asked.node_id);
+        let disk = parse_optional_disk_id(&asked.disk_id)?;
         Ok(PlannedChange { node, disk, change: parse_machine_change(&asked.change, 0)? })
     };
     asked.iter().map(planned).collect()
@@ -130,12 +132,15 @@ fn refusal_if_lost_one_answers(node: &Node, changes: &[PlannedChange]) -> Option
 /// A dry run of changes: the slots that they would move, including those moved by rebalancing.
 pub(super) fn plan_changes(look: &ReadContext<'_>, mut asked: PlanMachineRequest) -> Result<PlanMachineResponse, Stop> {
     if !asked.change.is_empty() {
-        let (node_id, disk_id, change) = (asked.node_id, asked.disk_id, asked.change);
+        let node_id = asked.node_id;
+        let disk_id = asked.disk_id;
+        let change = asked.change;
         asked.changes.push(WireChange { node_id, disk_id, change });
     }
     let changes = parse_planned_changes(&asked.changes)?;
     let planned_for = read::summary_lines(look.rows)?;
-    let (mut before, mut seen) = (Overlay::new(look.rows), jobs::move_planning_inputs(look.node));
+    let mut before = Overlay::new(look.rows);
+    let mut seen = jobs::move_planning_inputs(look.node);
     add_hypothetical_nodes(&mut before, &mut seen, &asked.joining)?;
     let mut changed = Overlay::new(&before);
     let told = ApplyPlan {
@@ -227,7 +232,8 @@ fn add_hypothetical_nodes(rows: &mut dyn Rows, seen: &mut PlanMoves, joining: &[
                 kind: strongroom_topology::NodeKind::Catalogue,
             };
             strongroom_topology::apply(rows, &strongroom_topology::Command::RegisterNode(registration))??;
-            let (free_bytes, total_bytes) = (planned.disk_bytes, planned.disk_bytes);
+            let free_bytes = planned.disk_bytes;
+            let total_bytes = planned.disk_bytes;
             seen.rooms.push(DiskSpace { disk, free_bytes, total_bytes });
         }
     }

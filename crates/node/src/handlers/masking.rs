@@ -55,7 +55,8 @@ pub(super) fn substitute_for_hidden_reason(
 
 /// The names of the holds among an item's reasons, with one placeholder for those that the reader may not know.
 pub(super) fn masked_hold_ids(look: &ReadContext<'_>, id: ItemId, kept: &[KeptUntil]) -> Result<Vec<String>, Stop> {
-    let (mut named, mut unnamed) = (BTreeSet::new(), BTreeSet::new());
+    let mut named = BTreeSet::new();
+    let mut unnamed = BTreeSet::new();
     for one in kept {
         let Some(hold) = one.by.hold_id() else { continue };
         if substitute_for_hidden_reason(look, id, &one.by)?.is_none() {

@@ -66,8 +66,8 @@ fn list_doubtful_matches(look: &ReadContext<'_>, asked: ListDoubtsRequest) -> Re
         if !doubts::may_answer(&look.principal, &doubt) {
             return Ok(None);
         }
-        let (about, times) =
-            (item::read_sealed(look.rows, doubt.item)?.description, activity::item_times(look.rows, doubt.item)?);
+        let about = item::read_sealed(look.rows, doubt.item)?.description;
+        let times = activity::item_times(look.rows, doubt.item)?;
         let mut matters = Vec::new();
         for number in &doubt.matters {
             matters.extend(MATTERS.read(look.rows, number)?.map(|row| matter_to_wire(row.matter)));

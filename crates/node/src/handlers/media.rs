@@ -25,7 +25,8 @@ const LISTED_MAX: usize = 100;
 pub(super) fn disk_concerns(node: NodeId, disks: &[PingDisk]) -> Vec<Message> {
     let mut concerns = Vec::new();
     for told in disks.iter().filter(|told| told.state != REMOVED) {
-        let (disk, waiting_ms) = (hex::encode(&told.disk_id), i64::try_from(told.waiting_ms).unwrap_or(i64::MAX));
+        let disk = hex::encode(&told.disk_id);
+        let waiting_ms = i64::try_from(told.waiting_ms).unwrap_or(i64::MAX);
         if waiting_ms > HANGS_MS {
             concerns.push(msg!("health-disk-hangs", disk, node, length = format_duration(waiting_ms / 1000 * 1000)));
         }
@@ -44,7 +45,8 @@ pub(super) fn erasure_concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, S
     }
     let concern = |((node, is_removed), all): ((NodeId, bool), Vec<stuck::StuckErasure>)| {
         let oldest = all.iter().min_by_key(|one| one.since)?;
-        let (matter, time) = (&oldest.matter, oldest.since);
+        let matter = &oldest.matter;
+        let time = oldest.since;
         let media = Joint::Comma.join(all.iter().map(|one| strongroom_types::ToMessage::to_message(&one.site)));
         Some(match is_removed {
             true => msg!("health-erasure-awaits-removed", matter, node, media),
@@ -99,7 +101,8 @@ pub(super) fn media_removed_between_states(
     before: &dyn Rows,
     after: &dyn Rows,
 ) -> Result<Vec<wire::RemovedMedium>, RowError> {
-    let (known, mut new) = (removed::read_all_media(before)?, removed::read_all_media(after)?);
+    let known = removed::read_all_media(before)?;
+    let mut new = removed::read_all_media(after)?;
     new.retain(|medium| !known.contains(medium));
     let disks: Vec<_> = new.iter().filter_map(medium_disk_id).collect();
     let holding = keepers::disks_still_holding_shards(after, &disks)?;
@@ -118,6 +121,7 @@ const fn medium_disk_id(medium: &RemovedMedium) -> Option<DiskId> {
 }
 
 fn removed_medium_to_wire(medium: &RemovedMedium) -> wire::RemovedMedium {
-    let (node, disk_id) = (medium.node.to_string(), super::disposal::site_disk_id_to_wire(medium.site));
+    let node = medium.node.to_string();
+    let disk_id = super::disposal::site_disk_id_to_wire(medium.site);
     wire::RemovedMedium { node, disk_id, ..Default::default() }
 }

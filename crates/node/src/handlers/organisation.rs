@@ -51,7 +51,8 @@ fn list_waiting_unit_changes(
 /// leave.
 fn list_tasks_waiting_for_person(look: &ReadContext<'_>, asked: ListTasksRequest) -> Result<ListTasksResponse, Stop> {
     let named = convert::parse_optional_text("principal_id", &asked.principal_id)?;
-    let (rows, id) = (look.rows, named.unwrap_or_else(|| look.principal.id.clone()));
+    let rows = look.rows;
+    let id = named.unwrap_or_else(|| look.principal.id.clone());
     let to = convert::parse_optional_text("to_principal_id", &asked.to_principal_id)?;
     let on = convert::parse_optional_instant("on_unix_ms", asked.on_unix_ms)?;
     let person =

@@ -58,7 +58,9 @@ fn preview(look: &ReadContext<'_>, id: RequestId) -> Result<PreviewPackageRespon
     let request = request::read(look.rows, id)?;
     require_visible(look, &request)?;
     session::refuse_revoked_or_invalid_grant(look.rows, &request)?;
-    let (mut granted, mut abouts, mut cases) = (Vec::new(), Vec::new(), BTreeSet::new());
+    let mut granted = Vec::new();
+    let mut abouts = Vec::new();
+    let mut cases = BTreeSet::new();
     let mut awaits_sm3 = false;
     for item in &request.items {
         awaits_sm3 |= sm3::is_digest_pending(look.rows, *item)?;
@@ -80,7 +82,8 @@ fn preview(look: &ReadContext<'_>, id: RequestId) -> Result<PreviewPackageRespon
 
 /// The metadata that accompanies an item in a package (rule C6).
 fn item_metadata(rows: &dyn Rows, item: ItemId, row: &ItemRow) -> Result<BTreeMap<String, String>, Stop> {
-    let (said, times) = (&row.description, activity::item_times(rows, item)?);
+    let said = &row.description;
+    let times = activity::item_times(rows, item)?;
     let mut about = vec![
         ("file_name", said.file_name.clone()),
         ("device", said.device.to_string()),
@@ -166,10 +169,8 @@ fn read_stored_package_plan(look: &ReadContext<'_>, session: SessionId) -> Resul
 }
 
 fn fetch_item_proofs(look: &ReadContext<'_>, asked: FetchItemProofsRequest) -> Result<FetchItemProofsResponse, Stop> {
-    let (id, item) = (
-        convert::parse_fixed_bytes("session_id", &asked.session_id)?,
-        convert::parse_fixed_bytes("item_id", &asked.item_id)?,
-    );
+    let id = convert::parse_fixed_bytes("session_id", &asked.session_id)?;
+    let item = convert::parse_fixed_bytes("item_id", &asked.item_id)?;
     let request = package::authorize_and_read_plan_request(look.rows, &look.principal.id, id)?;
     if !request.items.contains(&item) {
         return Err(session::outside_grant_refusal(item, msg!("the-current-session")).into());

@@ -82,7 +82,8 @@ impl Page {
         if after.as_ref().is_some_and(|token| !token.starts_with(&within.to_bytes())) {
             return Err(Refusal::invalid(msg!("page-token-wrong-list")).into());
         }
-        let (mut shown, mut bytes) = (Vec::new(), 0);
+        let mut shown = Vec::new();
+        let mut bytes = 0;
         'scan: loop {
             // One extra row shows whether there is a next page.
             let found = table.scan(rows, within, after.as_deref(), self.size + 1)?;

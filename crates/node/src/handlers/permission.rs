@@ -37,7 +37,8 @@ fn check_actions_allowed(
     if actions.len() > ACTIONS_MAX || actions.iter().any(|action| action.item_ids.len() > items_max) {
         return Err(Refusal::invalid(msg!("actions-too-many", max = ACTIONS_MAX, items_max)).into());
     }
-    let (mut verdicts, mut row_count) = (Vec::new(), 0);
+    let mut verdicts = Vec::new();
+    let mut row_count = 0;
     for action in actions {
         let rows = CountingRows::new(look.rows);
         verdicts.push(match permission_verdict(look, key, &rows, action) {

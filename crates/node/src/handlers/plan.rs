@@ -59,7 +59,8 @@ impl plan_service_server::PlanService for Edge {
 }
 
 async fn intercept_step_command(caller: &Caller, head: &Request<()>, step: Step) -> Result<Command, Refusal> {
-    let (edge, slot) = (&caller.edge, Intercepted::default());
+    let edge = &caller.edge;
+    let slot = Intercepted::default();
     let ended = match convert::require_field("steps.call", step.call)? {
         step::Call::AddDevice(asked) => edge.add_device(build_intercepted_request(head, &slot, asked)).await.err(),
         step::Call::IssueDevice(asked) => edge.issue_device(build_intercepted_request(head, &slot, asked)).await.err(),
@@ -77,7 +78,8 @@ async fn intercept_step_command(caller: &Caller, head: &Request<()>, step: Step)
 /// The seal of an original without bytes. The caller names no digest, or it could ask without a record whether the
 /// cluster knows a file as a secret.
 async fn placeholder_seal_command(caller: &Caller, asked: OpenUploadRequest) -> Result<Command, Refusal> {
-    let (offered, node) = (super::ingest::parse_open_upload_request(caller, asked).await?, &caller.edge.node);
+    let offered = super::ingest::parse_open_upload_request(caller, asked).await?;
+    let node = &caller.edge.node;
     let open = OpenUpload {
         item: ItemId::new(node.system.random_bytes()),
         description: offered.description,
@@ -128,7 +130,8 @@ fn dry_run_commands(
 }
 
 fn planned_item(rows: &dyn Rows, id: ItemId) -> Result<PlannedItem, Stop> {
-    let (item, case) = (item::read_sealed(rows, id)?, case::all_bindings_of_item(rows, id)?.pop());
+    let item = item::read_sealed(rows, id)?;
+    let case = case::all_bindings_of_item(rows, id)?.pop();
     Ok(PlannedItem {
         device_id: item.description.device.to_string(),
         unit_id: item.description.unit.to_string(),

@@ -19,7 +19,8 @@ use super::{admin::version_to_u32, prelude::*};
 service! { profile_service_server::ProfileService, caller, asked;
     propose_profile(ProposeProfileRequest) => propose(caller, asked).await?;
     approve_profile(ApproveProfileRequest) => {
-        let (profile, proposal) = (parse_profile_name(&asked.name)?, RecordSeq(asked.proposal_record_seq));
+        let profile = parse_profile_name(&asked.name)?;
+        let proposal = RecordSeq(asked.proposal_record_seq);
         caller.commit_for_record_seq(ApproveProfile { profile: profile.clone(), proposal }).await?;
         Response { proposal: Some(read_pending_proposal(&caller, &profile).await?) }
     };

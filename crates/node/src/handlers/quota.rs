@@ -35,7 +35,8 @@ pub(super) fn parse_quota_command(asked: SetQuotaRequest) -> Result<SetQuota, Re
 pub(super) fn list(look: &ReadContext<'_>, _: ListQuotasRequest) -> Result<ListQuotasResponse, Stop> {
     let told = |holder: &QuotaHolder, quota: Quota| {
         let (kind, name) = holder.kind_and_name();
-        let (stored_max_bytes, daily_max_bytes) = (quota.stored_bytes, quota.daily_bytes);
+        let stored_max_bytes = quota.stored_bytes;
+        let daily_max_bytes = quota.daily_bytes;
         QuotaUse {
             kind: kind.to_owned(),
             name: name.to_owned(),

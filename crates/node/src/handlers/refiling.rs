@@ -35,7 +35,9 @@ pub(super) fn list_misfiled_items(
     look: &ReadContext<'_>,
     asked: ListMisfiledRequest,
 ) -> Result<ListMisfiledResponse, Stop> {
-    let (rows, now, owners) = (look.rows, look.now()?, OwningUnitFinder::default());
+    let rows = look.rows;
+    let now = look.now()?;
+    let owners = OwningUnitFinder::default();
     // An empty list would say that nothing is misfiled.
     strongroom_machine::rules::require_version_in_force(Rules::read(rows)?.0, 6)?;
     let page = Page::from_request(asked.page_size, &asked.page_token);

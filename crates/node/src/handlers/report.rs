@@ -148,7 +148,8 @@ fn use_to_wire(look: &ReadContext<'_>, seq: RecordSeq, begun: &Record, items: Ve
     let Some(row) = granted else { return Ok(shown) };
     let sees_restricted = keeping::may_see_restricted_text(&look.principal);
     let (registered, entered) = session.map(|session| (session.registered, session.entered)).unwrap_or_default();
-    let (by, entered) = (begun.stamp.principal.as_ref(), entered.as_ref());
+    let by = begun.stamp.principal.as_ref();
+    let entered = entered.as_ref();
     let told = uses::RegisteredUse {
         seq,
         at: begun.wall,
@@ -196,7 +197,8 @@ fn list_figures(look: &ReadContext<'_>, asked: ListFiguresRequest) -> Result<Lis
     };
     let among = if asked.field_only { Among::Incidents } else { Among::All };
     if asked.summed {
-        let (scope, mut sums) = (Scope { period: &period, unit: unit.as_ref(), among, fits: &fits }, Sums::default());
+        let scope = Scope { period: &period, unit: unit.as_ref(), among, fits: &fits };
+        let mut sums = Sums::default();
         let next_page_token = sums.add_next_page_of_figures(look, &scope, &asked.page_token)?;
         return Ok(ListFiguresResponse { counted: sums.into_wire_counts(), next_page_token });
     }
@@ -234,7 +236,8 @@ fn figure_entry_to_wire(one: FigureEntry) -> WireCounted {
 }
 
 fn list_audit_trail(look: &ReadContext<'_>, asked: ListTrailRequest) -> Result<ListTrailResponse, Stop> {
-    let (rows, now) = (look.rows, look.now()?);
+    let rows = look.rows;
+    let now = look.now()?;
     let period = Period::new(asked.from_unix_ms, asked.to_unix_ms)?;
     let place = Place::from_token(asked.page_size, &asked.page_token)?;
     let (steps, next_page_token) = match convert::require_field("subject", asked.subject)? {

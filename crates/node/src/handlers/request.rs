@@ -99,7 +99,8 @@ fn show(look: &ReadContext<'_>, id: RequestId) -> Result<ShowRequestResponse, St
 const ITEMS_A_ROW: usize = 5;
 
 fn list(look: &ReadContext<'_>, asked: ListRequestsRequest) -> Result<ListRequestsResponse, Stop> {
-    let (page, now) = (Page::from_request(asked.page_size, &asked.page_token), look.now()?);
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let now = look.now()?;
     let unit: Option<UnitId> = convert::parse_optional_text("unit_id", &asked.unit_id)?;
     let item: Option<ItemId> = convert::parse_optional_fixed_bytes("item_id", &asked.item_id)?;
     let state = |name: &str| {
@@ -164,7 +165,8 @@ fn in_memory_table_of_requests(rows: &dyn Rows, requests: BTreeSet<RequestId>) -
 
 /// A caller who belongs to a unit sees only the lists that they gave or were given.
 fn list_viewing_lists(look: &ReadContext<'_>, asked: ListViewListsRequest) -> Result<ListViewListsResponse, Stop> {
-    let (page, now) = (Page::from_request(asked.page_size, &asked.page_token), look.now()?);
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let now = look.now()?;
     let viewer = convert::parse_optional_text::<PrincipalId>("viewer", &asked.viewer)?;
     let PrincipalRow { id, unit, .. } = &look.principal;
     let show = |row: ViewListRow| {
@@ -245,8 +247,8 @@ fn request_to_wire(rows: &dyn Rows, row: &RequestRow, now: UnixMillis) -> Result
     };
     let approvals = row.approvals.iter().map(approval_to_wire);
     let executors: Vec<_> = rule.executors.iter().copied().map(Role::name).collect();
-    let (mut state, mut next) =
-        (state_to_wire(request::status_at(row, &rule, now)), request::describe_next_steps(row, &rule, now));
+    let mut state = state_to_wire(request::status_at(row, &rule, now));
+    let mut next = request::describe_next_steps(row, &rule, now);
     let mut ended = Message::none();
     if [WireState::Pending, WireState::Approved].contains(&state)
         && let Some(refusal) = reading::why_unusable(rows, row)?
@@ -315,7 +317,8 @@ fn step_to_wire(rows: &dyn Rows, step: &RequestHistoryEntry) -> Result<Step, Row
 }
 
 fn approval_to_wire(row: &ApprovalRow) -> Approval {
-    let (paper, oral) = (row.paper.as_ref(), row.oral.as_ref());
+    let paper = row.paper.as_ref();
+    let oral = row.oral.as_ref();
     let entered = paper.map(|paper| &paper.filed_by).or_else(|| oral.map(|oral| &oral.entered_by));
     let witness = paper.map(|paper| &paper.attested_by).or_else(|| oral.map(|oral| &oral.witness));
     let confirmed = oral.and_then(|oral| oral.confirmed.as_ref());

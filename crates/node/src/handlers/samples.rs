@@ -19,7 +19,8 @@ pub(super) fn list(look: &ReadContext<'_>, asked: ListSamplesRequest) -> Result<
 
 /// The cluster as this node sees it now.
 pub(crate) fn take_cluster_metrics_sample(node: &Node, rows: &dyn Rows) -> Result<Sample, Stop> {
-    let (clock, nodes) = (clock::read(rows)?, read::nodes(rows)?);
+    let clock = clock::read(rows)?;
+    let nodes = read::nodes(rows)?;
     // Not clamped to the newest tick: there are no ticks without a quorum, and the plot must show that time.
     let now = node.best_known_wall_time(rows)?.plus_ms(clock.trial_ms);
     let living = nodes.iter().filter(|row| row.state != NodeState::Removed);
@@ -41,7 +42,8 @@ pub(crate) fn take_cluster_metrics_sample(node: &Node, rows: &dyn Rows) -> Resul
 }
 
 fn ingested_bytes(rows: &dyn Rows) -> Result<u64, RowError> {
-    let (mut bytes, mut after) = (0, None);
+    let mut bytes = 0;
+    let mut after = None;
     loop {
         let page = read::volumes_page(rows, after, limits::PAGE_ROWS_MAX)?;
         let Some(last) = page.last() else { return Ok(bytes) };

@@ -52,10 +52,13 @@ fn parse_query(asked: SearchItemsRequest) -> Result<Query, Refusal> {
 }
 
 fn find_items(look: &ReadContext<'_>, asked: SearchItemsRequest) -> Result<SearchItemsResponse, Stop> {
-    let (page, query) = (parse_page_request(asked.page_size, &asked.page_token)?, parse_query(asked)?);
+    let page = parse_page_request(asked.page_size, &asked.page_token)?;
+    let query = parse_query(asked)?;
     let mut found = search::find_items(look.rows, &look.principal, &query, page)?;
-    let (keepers, mut names) = (ReasonsToKeep::load(look.rows)?, ItemNamer::default());
-    let (mut hits, mut bytes) = (Vec::new(), 0);
+    let keepers = ReasonsToKeep::load(look.rows)?;
+    let mut names = ItemNamer::default();
+    let mut hits = Vec::new();
+    let mut bytes = 0;
     for search::Hit { card, position, matches } in found.hits {
         if bytes > page::BYTES_MAX {
             found.next = Some(position);
@@ -151,7 +154,8 @@ fn list_uploads(look: &ReadContext<'_>, asked: ListUploadsRequest) -> Result<Lis
 }
 
 fn list_due_items(look: &ReadContext<'_>, asked: ListDueRequest) -> Result<ListDueResponse, Stop> {
-    let (now, units) = (disposal::require_trusted_now(look.rows)?, resolve_searched_units(look, &asked.unit_id)?);
+    let now = disposal::require_trusted_now(look.rows)?;
+    let units = resolve_searched_units(look, &asked.unit_id)?;
     let by = convert::parse_instant("within_days", now.plus_ms(i64::from(asked.within_days) * DAY_MS).0)?;
     let has_two_parts = asked.ended_first && now < by;
     let soon = asked.page_token.strip_prefix(SOON).filter(|_| has_two_parts);
@@ -181,14 +185,16 @@ fn append_due_items(
     (found, next): (Vec<due::ExpiredItem>, Option<IndexPosition>),
     items: &mut Vec<DueItem>,
 ) -> Result<Option<IndexPosition>, Stop> {
-    let (now, keepers, mut names) =
-        (disposal::require_trusted_now(look.rows)?, ReasonsToKeep::load(look.rows)?, ItemNamer::default());
+    let now = disposal::require_trusted_now(look.rows)?;
+    let keepers = ReasonsToKeep::load(look.rows)?;
+    let mut names = ItemNamer::default();
     let mut bytes: usize = items.iter().map(Message::encoded_len).sum();
     for due in found {
         if bytes > page::BYTES_MAX {
             return Ok(Some(due.position));
         }
-        let (ended, decide_by_unix_ms) = (due.until <= now, due.review_deadline().0);
+        let ended = due.until <= now;
+        let decide_by_unix_ms = due.review_deadline().0;
         let rule = retention::explain_reasons(look.rows, &due.item, vec![due.kept])?
             .pop()
             .map(|why| why.rule)

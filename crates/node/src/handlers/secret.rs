@@ -205,8 +205,8 @@ fn fetch_certificate(
 }
 
 fn list_removals(look: &ReadContext<'_>, asked: ListRemovalsRequest) -> Result<ListRemovalsResponse, Stop> {
-    let (page, sees) =
-        (Page::from_request(asked.page_size, &asked.page_token), may_see_restricted_text(&look.principal));
+    let page = Page::from_request(asked.page_size, &asked.page_token);
+    let sees = may_see_restricted_text(&look.principal);
     let (removals, next_page_token) = page.fill_from_table(look.rows, &REMOVALS, &(), |_, row| {
         let wanted = !asked.open_only || row.is_open() || row.state == RemovalState::Executed;
         Ok((wanted && require_visible(&look.principal, &row.units).is_ok()).then(|| removal_to_wire(&row, sees)))

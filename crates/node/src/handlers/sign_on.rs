@@ -67,7 +67,8 @@ pub(super) fn admitted_and_proposed_provider(
 }
 
 pub(super) fn list_accounts(look: &ReadContext<'_>, asked: ListAccountsRequest) -> Result<ListAccountsResponse, Stop> {
-    let (rows, admitted) = (look.rows, provider::read_providers_row(look.rows)?.admitted);
+    let rows = look.rows;
+    let admitted = provider::read_providers_row(look.rows)?.admitted;
     let (accounts, next_page_token) = Page::from_request(asked.page_size, &asked.page_token).fill_from_table(
         rows,
         &ACCOUNTS_BY_PERSON,

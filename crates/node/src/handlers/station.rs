@@ -50,8 +50,8 @@ fn list_device_roster(look: &ReadContext<'_>, asked: ListRosterRequest) -> Resul
     let formers = unit::former_units(look.rows, &unit)?;
     let page = Page::from_request(asked.page_size, &asked.page_token);
     let (devices, next_page_token) = page.fill_from_table(look.rows, &DEVICES, &(), |_, row| {
-        let (place, is_own) =
-            (device::read_custody_row(look.rows, &row.id)?.place, row.unit == unit || formers.contains(&row.unit));
+        let place = device::read_custody_row(look.rows, &row.id)?.place;
+        let is_own = row.unit == unit || formers.contains(&row.unit);
         // Even earlier rules list the sealed devices of every unit: no station may take a suspected state secret.
         let sealed = history::is_under_seal(look.rows, &row.id, &place)?;
         if !row.device_type.is_recording_device() || !(rules.attributes_by_device_register() || is_own || sealed) {
@@ -72,7 +72,8 @@ fn list_device_roster(look: &ReadContext<'_>, asked: ListRosterRequest) -> Resul
 }
 
 fn list(look: &ReadContext<'_>, asked: ListStationsRequest) -> Result<ListStationsResponse, Stop> {
-    let (units, now) = (resolve_searched_units(look, &asked.unit_id)?, look.now()?);
+    let units = resolve_searched_units(look, &asked.unit_id)?;
+    let now = look.now()?;
     let mut rows = strongroom_custody::holders::list_unclosed_stations(look.rows, now)?;
     rows.retain(|row| units.contains(&row.report.unit));
     let worst = |row: &StationRow| row.concerns(now).first().map(|(concern, _)| *concern);
@@ -109,7 +110,8 @@ fn station_to_wire(look: &ReadContext<'_>, row: StationRow) -> Result<Station, S
 }
 
 fn list_undocked_cameras(look: &ReadContext<'_>, asked: ListUndockedRequest) -> Result<ListUndockedResponse, Stop> {
-    let (units, now) = (resolve_searched_units(look, &asked.unit_id)?, look.now()?);
+    let units = resolve_searched_units(look, &asked.unit_id)?;
+    let now = look.now()?;
     let served = station::served_units(look.rows, &station::list_in_service(look.rows)?)?;
     let page = Page::from_request(asked.page_size, &asked.page_token);
     let (cameras, next_page_token) = page.fill_from_table(look.rows, &DEVICES, &(), |_, row| {

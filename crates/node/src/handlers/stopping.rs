@@ -39,7 +39,8 @@ pub(super) fn plan_node_stop(
     let stopped: BTreeSet<_> = living.iter().copied().filter(named).map(|row| row.id).collect();
     let others: Vec<_> = living.iter().map(|row| row.id).filter(|id| !stopped.contains(id)).collect();
     let silent: Vec<_> = others.iter().copied().filter(|id| !views.answers.contains_key(id)).collect();
-    let (mut gone, mut announced) = (silent.iter().chain(&stopped).copied().collect::<BTreeSet<_>>(), Vec::new());
+    let mut gone = silent.iter().chain(&stopped).copied().collect::<BTreeSet<_>>();
+    let mut announced = Vec::new();
     for id in &others {
         // Another team may switch off a node in maintenance at any moment.
         if let Some(time) = maintenance::current_maintenance_end(rows, *id, look.now()?)? {

@@ -52,7 +52,8 @@ fn plan_rules_version_commit(
     look: &ReadContext<'_>,
     _: CommitRulesRequest,
 ) -> Result<(Option<hold::HoldOrCommit>, u32), Stop> {
-    let (rows, mut supported) = (look.rows, Vec::new());
+    let rows = look.rows;
+    let mut supported = Vec::new();
     let in_force = rules::version_in_force(rows)?;
     for node in rules::nodes_awaited_for_upgrade(rows, AwaitedNodes::NotLost)? {
         supported.push((node.id, hold::supported_version(rows, &node)?.max(in_force)));
@@ -73,10 +74,12 @@ fn plan_rules_version_commit(
 async fn record_and_report_decision(caller: &Caller, decision: Option<hold::HoldOrCommit>) -> Result<bool, Stop> {
     let Some(decision) = decision else { return Ok(false) };
     let plan = |look: &ReadContext<'_>, ()| -> Result<_, Stop> {
-        let (now, in_force) = (look.now()?, rules::version_in_force(look.rows)?);
+        let now = look.now()?;
+        let in_force = rules::version_in_force(look.rows)?;
         Ok(decision.to_notice().to_maintenance_command(in_force, now, &NodeMaintenance::read_all(look.rows, now)?))
     };
-    let (node, notice) = (&caller.edge.node, caller.read_authorized(Act::NodeMaintenance, (), plan).await?);
+    let node = &caller.edge.node;
+    let notice = caller.read_authorized(Act::NodeMaintenance, (), plan).await?;
     let is_recorded = notice.is_some();
     if let Some(notice) = notice {
         node.catalog.submit(caller.actor(), strongroom_custody::Command::from(notice).into(), None).await?;

@@ -61,7 +61,8 @@ pub(super) fn status_concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, Ro
 }
 
 fn witness_concern(key: &str, WitnessRow { url, standing, seen, seq }: &WitnessRow) -> Option<Message> {
-    let (name, had) = (witnesses::name_in_verifier_key(key), seq.0);
+    let name = witnesses::name_in_verifier_key(key);
+    let had = seq.0;
     Some(match standing {
         WitnessStatus::New | WitnessStatus::Cosigns | WitnessStatus::Gone => return None,
         WitnessStatus::Silent => msg!("witness-cosignature-missing", witness = name, url),

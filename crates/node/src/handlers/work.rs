@@ -37,7 +37,8 @@ pub(super) fn list(look: &ReadContext<'_>, _: ListWorkRequest) -> Result<ListWor
 /// Rebalancing waits for necessary moves, so the rate of all moves is that of one of the two.
 fn shard_move_progress(look: &ReadContext<'_>) -> Result<Vec<Work>, Stop> {
     let ReadContext { rows, node, .. } = *look;
-    let (all, mut work) = (machines::show_repair_status(node, rows)?, Vec::new());
+    let all = machines::show_repair_status(node, rows)?;
+    let mut work = Vec::new();
     let per_hour = Some(all.rate_bytes.saturating_mul(3600));
     let necessary: Vec<_> = all
         .moves
@@ -130,7 +131,8 @@ fn running_work(kind: &str, left: u64, per_hour: Option<u64>) -> Work {
 }
 
 fn mark_work_halted(state: &str, work: Work) -> Work {
-    let (bytes_per_second, shards_per_hour) = (work.left_bytes.and(Some(0)), work.left_shards.and(Some(0)));
+    let bytes_per_second = work.left_bytes.and(Some(0));
+    let shards_per_hour = work.left_shards.and(Some(0));
     Work { state: state.to_owned(), bytes_per_second, shards_per_hour, left_ms: None, ..work }
 }
 

@@ -69,7 +69,9 @@ mod tests {
     /// Databend #19794: replicas drifted apart with identical logs.
     #[test]
     fn only_a_majority_of_the_voters_stops_a_node() {
-        let (a, b, c) = ([1; 32], [2; 32], [3; 32]);
+        let a = [1; 32];
+        let b = [2; 32];
+        let c = [3; 32];
         // Digests of n1, which is this node, n2 and so on; the first `voters` of them vote.
         for (voters, known, expected) in [
             (3, vec![a], Verdict::Agreed),

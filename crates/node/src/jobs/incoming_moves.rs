@@ -202,7 +202,8 @@ mod tests {
         for node in 1..=5 {
             apply_expecting_success(&mut rows, &Command::RegisterNode(sample_registration(node)));
         }
-        let (name, widest) = ("default".parse().expect("a name"), "1+2".parse().expect("a scheme"));
+        let name = "default".parse().expect("a name");
+        let widest = "1+2".parse().expect("a scheme");
         let class = ClassRow { name, promise: DurabilityPolicy::SurviveNode, widest };
         apply_expecting_success(&mut rows, &Command::DefineClass(class.clone()));
         for avoid in [[2, 5], [4, 5]].map(|nodes| nodes.map(NodeId).to_vec()) {
@@ -219,7 +220,8 @@ mod tests {
             }
         }
         for node in [1, 2].map(NodeId) {
-            let (part, says) = (NodeOrDisk { node, disk: None }, Reachability::LostIn(0));
+            let part = NodeOrDisk { node, disk: None };
+            let says = Reachability::LostIn(0);
             apply_expecting_success(
                 &mut rows,
                 &Command::NoteReachability(ReachabilityNote { part, says, at: UnixMillis(0) }),

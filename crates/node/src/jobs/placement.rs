@@ -381,7 +381,8 @@ mod tests {
     #[test]
     fn a_disk_that_does_not_come_back_with_its_node_stays_lost() {
         let (mut rows, node) = cluster_with_lost_node();
-        let (gone, whole) = (node.disks[1].id, NodeOrDisk { node: node.id, disk: None });
+        let gone = node.disks[1].id;
+        let whole = NodeOrDisk { node: node.id, disk: None };
         let mut watch = Watch::default();
         watch.record_node_health(&node, true, &[gone]);
         watch.answered_at_ms.insert(node.id, NOW_MS + 1);

@@ -23,7 +23,8 @@ const INTERVAL: Duration = Duration::from_secs(60);
 const CHANGE_PARTS: u64 = 20;
 
 pub(super) async fn run(node: Arc<Node>) {
-    let (began, now_ms) = (Instant::now(), || node.boottime_ms());
+    let began = Instant::now();
+    let now_ms = || node.boottime_ms();
     while began.elapsed() < node.timing.scale_duration(FIRST) {
         tokio::time::sleep(LOOK).await;
         let nodes = node.directory.nodes();

@@ -103,7 +103,8 @@ async fn call_unary(
     (method, codec): (&MethodDescriptor, Codec),
     body: Pieces,
 ) -> Result<Bytes, Error> {
-    let (claim, mut sent) = (api.admit_caller(head).await?, Vec::new());
+    let claim = api.admit_caller(head).await?;
+    let mut sent = Vec::new();
     let mut received = Box::pin(bodies::limit_body_stream(Arc::clone(&claim), body));
     while let Some(piece) = received.try_next().await? {
         if sent.len() + piece.len() > JSON_BYTES_MAX {
@@ -129,7 +130,9 @@ async fn call_streaming(
     // An upload counts its own bytes against the budget.
     let body =
         if method.is_client_streaming() { body } else { bodies::limit_body_stream(Arc::clone(&claim), body).boxed() };
-    let (input, output, lang) = (method.input(), method.output(), super::error::requested_language(&head.headers));
+    let input = method.input();
+    let output = method.output();
+    let lang = super::error::requested_language(&head.headers);
     let messages = decode_envelopes(body).map(move |sent| codec.request_to_protobuf(input.clone(), sent?, &claim));
     let call = async {
         if method.is_client_streaming() {
@@ -214,8 +217,8 @@ impl Codec {
             Self::Proto => DynamicMessage::decode(of, sent).map_err(|error| unread("body".to_owned(), &error))?,
             Self::Json => {
                 let text = sent.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&sent);
-                let (mut reader, mut track) =
-                    (serde_json::Deserializer::from_slice(text), serde_path_to_error::Track::new());
+                let mut reader = serde_json::Deserializer::from_slice(text);
+                let mut track = serde_path_to_error::Track::new();
                 let read =
                     DynamicMessage::deserialize(of, serde_path_to_error::Deserializer::new(&mut reader, &mut track));
                 read.and_then(|message| reader.end().map(|()| super::hex_ids::with_hex_ids_decoded(message))).map_err(
@@ -236,8 +239,8 @@ impl Codec {
     fn response_from_protobuf(self, of: MessageDescriptor, answer: Bytes) -> Result<Bytes, Status> {
         let Self::Json = self else { return Ok(answer) };
         let message = DynamicMessage::decode(of, answer).map_err(|error| Status::internal(error.to_string()))?;
-        let (mut writer, options) =
-            (serde_json::Serializer::new(Vec::new()), SerializeOptions::new().skip_default_fields(false));
+        let mut writer = serde_json::Serializer::new(Vec::new());
+        let options = SerializeOptions::new().skip_default_fields(false);
         message.serialize_with_options(&mut writer, &options).map_err(|error| Status::internal(error.to_string()))?;
         Ok(writer.into_inner().into())
     }

@@ -46,7 +46,8 @@ pub(super) async fn handle_upload_put(
     }
     let (accept, accepted) = oneshot::channel();
     let wanted = async { accepted.await.map_err(|_| Status::aborted("the upload was not accepted")) };
-    let (mut body, mut accept) = (Some(body), Some(accept));
+    let mut body = Some(body);
+    let mut accept = Some(accept);
     let data = stream::once(wanted)
         .map_ok(move |wanted| body_from_offset(body.take().expect("it comes once"), (start, end), wanted));
     let parts = stream::iter([Ok(upload_request::Part::Header(UploadHeader { item_id }))]).chain(data.try_flatten());
@@ -124,7 +125,8 @@ pub(super) async fn handle_footage_get(
     session: &str,
     item: &str,
 ) -> Result<Response, Error> {
-    let (session_id, item_id) = (parse_path_id("sessionId", session)?, parse_path_id("itemId", item)?);
+    let session_id = parse_path_id("sessionId", session)?;
+    let item_id = parse_path_id("itemId", item)?;
     api.admit_caller(head).await?;
     let row = ITEMS.read(
         &*api.edge.node.engine.catalog().read().await?,

@@ -28,7 +28,9 @@ const ABOUT: &str = "Every call of the cluster as HTTP and JSON, by the Connect 
     idempotencyKey at any node where an error says retry. With Accept-Language: zh, errors are in Chinese.";
 
 pub(super) fn build_document() -> Value {
-    let (mut paths, mut schemas, mut tags) = (Map::new(), Map::new(), Vec::new());
+    let mut paths = Map::new();
+    let mut schemas = Map::new();
+    let mut tags = Vec::new();
     for service in client_service_descriptors() {
         tags.push(
             json!({ "name": service.name(), "description": proto_comment(&service.parent_file(), service.path()) }),

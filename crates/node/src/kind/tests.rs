@@ -125,7 +125,8 @@ fn what_may_be_needed_elsewhere_is_reported_and_not_deleted() {
 
 #[test]
 fn a_voter_that_joined_as_a_storage_node_keeps_its_keys_when_its_data_folder_is_lost() {
-    let (home, mut first) = (FormerVoter::new(), genesis_with_profile());
+    let home = FormerVoter::new();
+    let mut first = genesis_with_profile();
     first.nodes[1].kind = NodeKind::Storage;
     home.write_home_file("genesis.cbor", &first.to_bytes());
     fs::remove_dir_all(home.path_in_home("data")).expect("was there");

@@ -34,8 +34,8 @@ pub(super) fn measure_own_report(node: &Node, meters: &mut Meters) -> PingLines 
 
 /// None for a peer that does not answer: its last round trip says nothing about the line now.
 fn measure_calls_to_peer(node: &Node, peer: &NodeRow, meters: &mut Meters) -> Option<PingDistrict> {
-    let (state, now_ms) =
-        (node.channels.shard_links(peer.id, &peer.peer_address).ok()?.line().state(), node.boottime_ms());
+    let state = node.channels.shard_links(peer.id, &peer.peer_address).ok()?.line().state();
+    let now_ms = node.boottime_ms();
     let [sent, received] = meters.entry(peer.id).or_default();
     sent.note_total(now_ms, state.sent_bytes);
     received.note_total(now_ms, state.received_bytes);

@@ -69,7 +69,8 @@ pub fn with_verified_unpacked_rows<T>(
     kek: &KeyEncryptionKey,
     look: impl FnOnce(&mut dyn Rows, MetadataExtent) -> T,
 ) -> anyhow::Result<T> {
-    let (node, absent) = (NodeId(1), || msg!("node-metadata-absent").into_error());
+    let node = NodeId(1);
+    let absent = || msg!("node-metadata-absent").into_error();
     open_backup_folder(metadata, kek)?.unpack(genesis, node, scratch)?;
     let replica = Replica::open(&super::backup::metastore_config_in(scratch, node), Arc::new(MachineApplier))?
         .with_context(absent)?;

@@ -39,7 +39,8 @@ impl ShardPort {
         let shards = shards.into_iter().zip(payload_bytes).map(|(shard, bytes)| {
             put_request_from_wire(shard, payload.split_to(usize::try_from(bytes).expect("it is a part of the payload")))
         });
-        let (shards, here) = (shards.collect::<Result<_, _>>()?, TransferProgress::begin(Priority::SmallOriginal));
+        let shards = shards.collect::<Result<_, _>>()?;
+        let here = TransferProgress::begin(Priority::SmallOriginal);
         self.store.send_all(shards, &here).await.map_err(|error| put_error_to_fault(&error))?;
         Ok((Answer::Stored(ShardStored {}), Bytes::new()))
     }

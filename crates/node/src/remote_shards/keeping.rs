@@ -27,7 +27,8 @@ impl RemoteShards {
         work: fn(WirePut) -> Work,
         shard: PutShard,
     ) -> Result<(), PutError> {
-        let (disk, address) = (shard.disk, shard.address);
+        let disk = shard.disk;
+        let address = shard.address;
         let (message, payload) = put_request_to_wire(shard);
         match self.send_steward_call(work(message), payload).await {
             Ok(Answer::Stored(ShardStored {})) => Ok(()),
@@ -82,7 +83,8 @@ impl ShardPort {
             Work::Scrub(message) => {
                 let (disk, address) = read_request_from_wire(message)?;
                 let header = disks.scrub(disk, &address).await.map_err(|error| scrub_error_to_fault(&error))?;
-                let (found, payload_bytes) = (Some(header_to_wire(&header)), header.payload_bytes);
+                let found = Some(header_to_wire(&header));
+                let payload_bytes = header.payload_bytes;
                 return Ok((
                     Answer::Excerpt(ShardExcerpt { found, payload_bytes, excerpt: Bytes::new() }),
                     Bytes::new(),

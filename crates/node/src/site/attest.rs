@@ -57,7 +57,9 @@ mod tests {
     #[test]
     fn a_storage_node_signs_only_for_what_it_has_erased() {
         let note = |disk, order| {
-            let (disk, order, signature) = (DiskId::new([disk; 16]), RecordSeq(order), Vec::new().into());
+            let disk = DiskId::new([disk; 16]);
+            let order = RecordSeq(order);
+            let signature = Vec::new().into();
             let note = NoteErasure { disk, order, shards: 1, payload_bytes: 1, signature, vkey: String::new() };
             Command::NoteErasure(Box::new(note))
         };

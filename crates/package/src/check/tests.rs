@@ -18,7 +18,8 @@ type Files = BTreeMap<String, Vec<u8>>;
 impl BagRecordParser for Reader {
     fn bag(&self, record: &[u8]) -> Result<BagFacts, FactsError> {
         let SealFacts { cluster, trial, item, sha256: digest, sealed_at: at, .. } = self.seal(record)?;
-        let (request, receiver) = ("REQ-1".parse().unwrap(), "court".to_owned());
+        let request = "REQ-1".parse().unwrap();
+        let receiver = "court".to_owned();
         Ok(BagFacts { cluster, trial, request, receiver, digest, bag: 1, bags: 1, items: [item].into(), at })
     }
 
@@ -158,11 +159,13 @@ fn a_policy_vouches_only_for_those_after_it() {
 #[test]
 fn a_witness_does_not_vouch_for_receipts_from_a_fork() {
     let witness = CosignerKey::from_seed("witness.example/court".parse().unwrap(), Zeroizing::new([77; 32])).unwrap();
-    let (mut seen, mut fork) = (Cluster::new(), Cluster::new());
+    let mut seen = Cluster::new();
+    let mut fork = Cluster::new();
     seen.outside.push(witness.verifier().clone());
     fork.outside.push(witness.verifier().clone());
     seen.witness = Some(witness);
-    let (facts, given) = (seen.sample_seal_facts(), seen.policy().fingerprint());
+    let facts = seen.sample_seal_facts();
+    let given = seen.policy().fingerprint();
     let honest = seen.append_seal_record(&facts);
     let forged = fork.append_seal_record(&SealFacts { file_name: "montage.mp4".to_owned(), ..facts });
     for (seal, count) in [(seen.prove_record(honest), 1), (fork.prove_record(forged), 0)] {

@@ -22,7 +22,9 @@ fn split_element(ber: &[u8], depth: u8) -> Result<(&[u8], u8, Vec<u8>), StampErr
     if tag & CONSTRUCTED == 0 {
         return Ok((rest, tag, any.data.to_vec()));
     }
-    let (is_in_pieces, mut inner, mut content) = (tag == OCTETS | CONSTRUCTED, any.data, Vec::new());
+    let is_in_pieces = tag == OCTETS | CONSTRUCTED;
+    let mut inner = any.data;
+    let mut content = Vec::new();
     while !inner.is_empty() {
         let (after, tag, part) = split_element(inner, depth - 1)?;
         content.extend(if is_in_pieces { part } else { encode_element(tag, &part) });

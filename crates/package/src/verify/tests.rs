@@ -75,7 +75,8 @@ fn any_policy_of_the_chain_judges_and_the_verdict_counts_the_changes() {
 #[test]
 fn another_file_is_refused_with_the_reason() {
     let (receipt, _) = sample_receipt_and_policy();
-    let (shorter, longer) = (&FILE[1..], [FILE, b"!"].concat());
+    let shorter = &FILE[1..];
+    let longer = [FILE, b"!"].concat();
     for (file, size) in [(shorter, 33), (&[][..], 0), (&longer, 35)] {
         let error = verify_with_test_reader(&receipt, Some(file), None).expect_err("another length");
         assert!(matches!(error, ReceiptError::FileSize { sealed: 34, found } if found == size), "{error}");

@@ -34,7 +34,9 @@ fn a_field_or_a_value_of_a_later_release_is_refused_at_any_depth() {
 
     let number = |shape: &Shape, name| shape.fields.iter().find(|field| field.name == name).expect("is there").number;
     let Holds::Message(scope_shape) = PreviewHoldRequest::SHAPE.fields[0].holds else { panic!("it has a scope") };
-    let (mut query, mut scope, mut request) = (query.encode_to_vec(), Vec::new(), Vec::new());
+    let mut query = query.encode_to_vec();
+    let mut scope = Vec::new();
+    let mut request = Vec::new();
     encoding::string::encode(99, &"只在夜间".to_owned(), &mut query);
     encoding::bytes::encode(number(scope_shape, "queries"), &query, &mut scope);
     encoding::bytes::encode(number(PreviewHoldRequest::SHAPE, "scope"), &scope, &mut request);

@@ -78,8 +78,8 @@ where
 {
     let handlers = Arc::clone(handlers);
     let answering = move |request| -> BoxFuture<http::Response<Body>, Infallible> {
-        let (method, (decoder, wrap)) =
-            (Method { handlers: Arc::clone(&handlers), answer }, receiving::decoder_and_body_wrapper::<Q>());
+        let method = Method { handlers: Arc::clone(&handlers), answer };
+        let (decoder, wrap) = receiving::decoder_and_body_wrapper::<Q>();
         let codec = Halves(Some(ProstEncoder::<Q::Answer>::new(BufferSettings::default())), Some(decoder));
         let request = fail_body_if_broken_off(request).map(wrap);
         Box::pin(async move { Ok(with_size_limits(server::Grpc::new(codec)).streaming(method, request).await) })
@@ -180,7 +180,8 @@ impl Service<http::Request<Body>> for Wrapped {
 
     fn call(&mut self, request: http::Request<Body>) -> Self::Future {
         let taken = |wrap: &mut Option<Wrap>| wrap.take().unwrap_or_else(|| Box::new(std::convert::identity));
-        let (response, wrap) = (self.channel.call(request.map(taken(&mut self.request))), taken(&mut self.response));
+        let response = self.channel.call(request.map(taken(&mut self.request)));
+        let wrap = taken(&mut self.response);
         Box::pin(async move { Ok(response.await?.map(wrap)) })
     }
 }

@@ -82,7 +82,8 @@ async fn each_scope_takes_what_it_covers_and_nothing_else() {
         ShardAddress { slot: ShardIndex(3), ..here },
         ShardAddress { item: ItemId::new([2; 16]), ..here },
     ];
-    let (item, upload_epoch) = (here.item, here.upload_epoch);
+    let item = here.item;
+    let upload_epoch = here.upload_epoch;
     let scopes = [
         EraseScope::Item(item),
         EraseScope::Upload { item, upload_epoch, chunks_from: ChunkIndex(5) },

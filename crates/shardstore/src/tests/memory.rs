@@ -23,7 +23,8 @@ async fn memory_answers_as_a_disk_does() {
 #[tokio::test]
 async fn faults_are_seen_and_can_be_lifted() {
     let store = MemoryShards::new([DISK]);
-    let (first, second) = (sample_shard(1, 100), sample_shard(2, 100));
+    let first = sample_shard(1, 100);
+    let second = sample_shard(2, 100);
     store.put(first.clone()).await.expect("stored");
     store.set_fault(DISK, MemoryFault::Full);
     assert!(matches!(store.put(second.clone()).await, Err(PutError::DiskFull { .. })));

@@ -138,7 +138,8 @@ async fn an_index_that_is_behind_the_segments_catches_up() {
 /// The offsets of the records in a RocksDB write-ahead log. Each begins with checksum, length and kind, in blocks of 32
 /// KiB.
 fn wal_record_offsets(log: &[u8]) -> Vec<usize> {
-    let (mut found, mut at) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut at = 0;
     while let Some([_, _, _, _, low, high, kind]) = log.get(at..at + 7) {
         if at % 32_768 > 32_768 - 7 {
             at = at.next_multiple_of(32_768);
@@ -159,7 +160,9 @@ fn a_power_cut_leaves_no_hole_in_the_index_whatever_pages_got_to_the_disk() {
     index.mark_complete(DISK).expect("writes");
     // Enough groups that some end exactly at a block boundary of a write-ahead log.
     for n in 0..8000 {
-        let (offset, payload_bytes, payload_crc32c) = (n * 4096, 1, 1);
+        let offset = n * 4096;
+        let payload_bytes = 1;
+        let payload_crc32c = 1;
         let shards = vec![(shard_address(1, n), Location { segment: 1, offset, payload_bytes, payload_crc32c })];
         let row = SegmentRow { indexed_to: offset + 4096, proven_to: offset + 4096, closed: false };
         index.commit_change(&Change { shards, segments: vec![(1, row)], ..Change::default() }).expect("writes");
@@ -227,7 +230,8 @@ async fn a_torn_last_record_is_discarded_and_earlier_ones_survive() {
     put_one_by_one(&disk, &shards).await;
     shut_down_disk(disk).await;
     lab.delete_index();
-    let (start, end) = (record_offset(2, 8000), record_offset(3, 8000));
+    let start = record_offset(2, 8000);
+    let end = record_offset(3, 8000);
     assert_eq!(fs::read(lab.segment_path(1)).expect("reads").len(), end);
     for cut in (start..end).step_by(1024) {
         for zeros in [false, true] {
@@ -372,7 +376,9 @@ async fn swapped_records_are_found() {
     let shards = [sample_shard(1, 8000), sample_shard(2, 8000), sample_shard(3, 8000)];
     put_one_by_one(&disk, &shards).await;
     shut_down_disk(disk).await;
-    let (first, second, end) = (record_offset(0, 8000), record_offset(1, 8000), record_offset(2, 8000));
+    let first = record_offset(0, 8000);
+    let second = record_offset(1, 8000);
+    let end = record_offset(2, 8000);
     patch_file(&lab.segment_path(1), |bytes| {
         let (head, tail) = bytes.split_at_mut(second);
         head[first..].swap_with_slice(&mut tail[..end - second]);
@@ -398,7 +404,8 @@ async fn a_payload_under_another_shards_header_is_found() {
     let shards = [sample_shard(1, 8000), sample_shard(2, 8000)];
     put_one_by_one(&disk, &shards).await;
     shut_down_disk(disk).await;
-    let (second, end) = (record_offset(1, 8000), record_offset(2, 8000));
+    let second = record_offset(1, 8000);
+    let end = record_offset(2, 8000);
     patch_file(&lab.segment_path(1), |bytes| bytes.copy_within(second - 8000..second, end - 8000));
     let what = unwrap_corruption(lab.open_disk().get(&shards[1].address).await.expect_err("not its payload"));
     assert!(matches!(what, Corruption::PayloadChecksum { .. }), "{what}");

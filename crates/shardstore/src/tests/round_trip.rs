@@ -57,7 +57,8 @@ async fn the_same_shard_again_is_fine_and_other_content_is_a_conflict() {
 async fn other_content_gives_way_to_a_shard_that_was_made_anew_and_never_comes_back() {
     let lab = Lab::new();
     let disk = lab.open_disk();
-    let (forged, right) = (PutShard { address: shard_address(1, 0), ..sample_shard(2, 5000) }, sample_shard(1, 5000));
+    let forged = PutShard { address: shard_address(1, 0), ..sample_shard(2, 5000) };
+    let right = sample_shard(1, 5000);
     disk.put(forged.clone()).await.expect("stored");
     assert_eq!(disk.put(right.clone()).await, Err(PutError::Conflict { address: right.address }));
     disk.put_repaired_shard(right.clone()).await.expect("stored");
@@ -81,7 +82,8 @@ async fn other_content_gives_way_to_a_shard_that_was_made_anew_and_never_comes_b
 async fn bytes_that_were_altered_with_their_checksums_are_corrupt_and_written_anew() {
     let lab = Lab::new();
     let disk = lab.open_disk();
-    let (right, forged) = (sample_shard(1, 5000), PutShard { address: shard_address(1, 0), ..sample_shard(2, 5000) });
+    let right = sample_shard(1, 5000);
+    let forged = PutShard { address: shard_address(1, 0), ..sample_shard(2, 5000) };
     disk.put(right.clone()).await.expect("stored");
     // The record at the same location of a twin disk, so that all its checksums are valid.
     let other = Lab::new();

@@ -60,7 +60,9 @@ async fn assert_holds_exactly_undamaged(disk: &Disk, items: &[u8]) {
 
 #[tokio::test]
 async fn an_item_that_was_never_here_gets_no_tombstone_and_is_refused_until_its_fence_is_lifted() {
-    let (lab, mut ledger, list) = (Lab::new(), Ledger::new(), erase_list_for_items(&[1, 2]));
+    let lab = Lab::new();
+    let mut ledger = Ledger::new();
+    let list = erase_list_for_items(&[1, 2]);
     let disk = lab.open_disk();
     disk.pin_policy(&voters::default_ledger_policy()).expect("pins");
     put_one_by_one(&disk, &[sample_shard(1, 8000)]).await;
@@ -97,7 +99,8 @@ async fn an_item_that_was_never_here_gets_no_tombstone_and_is_refused_until_its_
 
 #[tokio::test]
 async fn a_put_that_is_being_synced_when_the_order_comes_is_found() {
-    let (lab, files) = (Lab::new(), Arc::new(FaultyFiles::default()));
+    let lab = Lab::new();
+    let files = Arc::new(FaultyFiles::default());
     let disk = lab.open_disk_with_faulty_files(&files);
     files.update_fault_plan(|plan| plan.hold_syncs = true);
     let mut put = Box::pin(disk.put(sample_shard(1, 8000)));
@@ -188,7 +191,8 @@ async fn a_tombstone_keeps_its_age_when_it_moves_from_segment_to_segment() {
 
 #[tokio::test]
 async fn a_slot_that_is_erased_again_for_a_later_epoch_is_young_again() {
-    let (lab, at) = (Lab::new(), shard_address(1, 0));
+    let lab = Lab::new();
+    let at = shard_address(1, 0);
     let slot = |later: u32| {
         let placement_epoch = strongroom_types::PlacementEpoch(at.placement_epoch.0 + later);
         EraseScope::Slot { volume: at.volume, slot: at.slot, placement_epoch }
@@ -235,7 +239,8 @@ async fn a_tombstone_of_an_earlier_release_ends_without_a_rebuild_unless_a_heade
 
 #[tokio::test]
 async fn a_power_cut_at_any_step_of_freeing_loses_no_shard_and_no_tombstone() {
-    let (lab, files) = (Lab::new(), Arc::new(FaultyFiles::default()));
+    let lab = Lab::new();
+    let files = Arc::new(FaultyFiles::default());
     open_disk_put_and_erase(&lab, &[1, 2], &[]).await;
     open_disk_put_and_erase(&lab, &[3], &[1, 3]).await;
     open_disk_put_and_erase(&lab, &[4], &[]).await;
@@ -244,12 +249,14 @@ async fn a_power_cut_at_any_step_of_freeing_loses_no_shard_and_no_tombstone() {
     let mut freeing = Box::pin(free_segments_in_one_pass(&disk, 0));
     assert!(poll_once(&mut freeing).is_pending());
     files.wait_for_held_sync();
-    let (torn, carried) = (lab.copy_as_if_crashed(), lab.copy_as_if_crashed());
+    let torn = lab.copy_as_if_crashed();
+    let carried = lab.copy_as_if_crashed();
     files.update_fault_plan(|plan| plan.hold_syncs = false);
     freeing.await;
     patch_file(&torn.segment_path(4), |bytes| bytes[6000..].fill(0));
     fs::write(carried.disk_path().join(format!("{FILE_NAME}.tmp")), [0x82]).expect("writes");
-    let (listed, unlinked) = (lab.copy_as_if_crashed(), lab.copy_as_if_crashed());
+    let listed = lab.copy_as_if_crashed();
+    let unlinked = lab.copy_as_if_crashed();
     fs::copy(carried.segment_path(2), listed.segment_path(2)).expect("copies");
     for (step, cut) in [("torn", torn), ("carried", carried), ("listed", listed), ("unlinked", unlinked)] {
         let without_index = cut.copy_as_if_crashed();
@@ -271,7 +278,8 @@ async fn a_power_cut_at_any_step_of_freeing_loses_no_shard_and_no_tombstone() {
 
 #[tokio::test]
 async fn a_segment_stays_if_it_is_damaged_or_the_index_has_lost_its_shard_or_its_tombstones_find_no_room() {
-    let (lab, files) = (Lab::new(), Arc::new(FaultyFiles::default()));
+    let lab = Lab::new();
+    let files = Arc::new(FaultyFiles::default());
     for (put, erased) in [(1, &[][..]), (2, &[2]), (3, &[3]), (4, &[])] {
         open_disk_put_and_erase(&lab, &[put], erased).await;
     }

@@ -88,7 +88,8 @@ impl Ledger {
     pub(crate) fn executed_removal_record(&self, list: &EraseList) -> Record {
         let stated = |target: &EraseTarget| match target {
             EraseTarget::Item(item) => {
-                let (sha256, blake3) = (Sha256Digest::new([5; 32]), ItemDigest::new([6; 32]));
+                let sha256 = Sha256Digest::new([5; 32]);
+                let blake3 = ItemDigest::new([6; 32]);
                 StatedItem { item: *item, size_bytes: 9, sha256, blake3 }
             }
             EraseTarget::Upload(..) | EraseTarget::Slot(..) => panic!("a removal is of items"),

@@ -144,7 +144,8 @@ impl Docking {
         reads: Reads,
         recovers: Option<ItemId>,
     ) -> Option<(Id, ItemDigest)> {
-        let (spool, size_bytes) = (&self.service.spool, file.look.as_ref()?.1.size_bytes);
+        let spool = &self.service.spool;
+        let size_bytes = file.look.as_ref()?.1.size_bytes;
         let store = |id: &Id, copy: Option<&(File, Key)>| {
             let known =
                 Remembered { blake3: self.hash_and_optionally_copy(file, copy)?, reads, item: None, is_removed: false };

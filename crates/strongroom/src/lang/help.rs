@@ -23,7 +23,8 @@ pub(crate) fn with_localized_help(command: Command, lang: Lang) -> Command {
         // Only a built command has the subcommand `help`.
         let mut built = command.clone();
         built.build();
-        let (commands, options) = (render_grouped_command_list(&built, lang), render_heading("Common options:"));
+        let commands = render_grouped_command_list(&built, lang);
+        let options = render_heading("Common options:");
         return command
             .help_template(format!("{{about}}\n\n{{usage-heading}} {{usage}}\n{commands}\n{options}\n{{options}}"));
     }

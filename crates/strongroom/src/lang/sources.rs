@@ -22,7 +22,9 @@ pub(super) fn crate_source_folder(name: &str) -> PathBuf {
 pub(super) fn read_string_literals(file: &Path) -> Vec<Literal> {
     let code = fs::read_to_string(file).expect("a source");
     let code = code.split("\n#[cfg(test)]\nmod ").next().unwrap_or_default();
-    let (mut found, mut at, mut line) = (Vec::new(), 0, 1);
+    let mut found = Vec::new();
+    let mut at = 0;
+    let mut line = 1;
     while let Some(letter) = code[at..].chars().next() {
         let rest = &code[at..];
         let long = match letter {
@@ -55,7 +57,8 @@ fn char_literal_length(rest: &str) -> usize {
 
 /// The text that begins with the quote at the start, and its length in the code.
 fn parse_string_literal(rest: &str) -> (String, usize) {
-    let (mut text, mut letters) = (String::new(), rest.char_indices().skip(1).peekable());
+    let mut text = String::new();
+    let mut letters = rest.char_indices().skip(1).peekable();
     while let Some((at, letter)) = letters.next() {
         match letter {
             '"' => return (text, at + 1),
@@ -72,7 +75,8 @@ fn parse_string_literal(rest: &str) -> (String, usize) {
 }
 
 fn blank_out_placeholders(text: &str) -> String {
-    let (mut template, mut depth) = (String::new(), 0_u32);
+    let mut template = String::new();
+    let mut depth = 0_u32;
     for letter in text.replace("{{", "\u{1}").replace("}}", "\u{2}").chars() {
         match letter {
             '{' => {

@@ -88,7 +88,9 @@ fn has_chinese_and_no_spaces(text: &str) -> bool {
 #[test]
 fn every_command_and_option_has_its_help_in_both_languages_and_no_help_is_unused() {
     let [english, chinese] = [(Lang::En, "en.ftl"), (Lang::Zh, "zh.ftl")].map(|(lang, file)| {
-        let (mut read, mut written, mut entry) = (BTreeSet::new(), BTreeSet::new(), "");
+        let mut read = BTreeSet::new();
+        let mut written = BTreeSet::new();
+        let mut entry = "";
         collect_used_help_entries(&crate::arguments::Arguments::command(), &["cli".to_owned()], lang, &mut read);
         let source = strongroom_types::message::read_locale_file(file);
         for (name, _) in source.lines().filter_map(|line| line.split_once(" =")) {

@@ -19,7 +19,8 @@ pub(crate) fn replace_chinese_word_with_code(line: &[OsString], error: &Error) -
         return None;
     }
     let of = |kind| error.get(kind).map(context_value_to_strings).unwrap_or_default();
-    let (argument, said) = (of(ContextKind::InvalidArg).concat(), of(ContextKind::InvalidValue).concat());
+    let argument = of(ContextKind::InvalidArg).concat();
+    let said = of(ContextKind::InvalidValue).concat();
     let known = match error.get(ContextKind::ValidValue) {
         Some(ContextValue::Strings(known)) if !known.is_empty() => known.clone(),
         _ => Role::ALL

@@ -11,7 +11,8 @@ use super::chinese;
 /// The message for a usage error.
 pub(crate) fn render_error_in_chinese(error: &Error) -> String {
     let of = |kind| error.get(kind).map(context_value_to_strings).unwrap_or_default();
-    let (argument, value) = (of(ContextKind::InvalidArg).join("、"), of(ContextKind::InvalidValue).join("、"));
+    let argument = of(ContextKind::InvalidArg).join("、");
+    let value = of(ContextKind::InvalidValue).join("、");
     let why = error.source().map(|cause| format!("：{}", cause_in_chinese(cause))).unwrap_or_default();
     let what = match error.kind() {
         ErrorKind::MissingRequiredArgument => {

@@ -101,7 +101,9 @@ impl Disks {
         items: &[String],
         status: &Value,
     ) -> Result<Changes, String> {
-        let (stripes, mut whole, mut changes) = (self.live_shards_by_stripe(), BTreeMap::new(), Changes::default());
+        let stripes = self.live_shards_by_stripe();
+        let mut whole = BTreeMap::new();
+        let mut changes = Changes::default();
         for name in items {
             let item = u128::from_str_radix(name, 16).expect("an item");
             let mut found = Err("no disk has a shard of it".to_owned());
@@ -127,7 +129,8 @@ impl Disks {
         for shards in self.whole.values().skip(random.next_index(2)).step_by(2) {
             for Shard { payload, .. } in shards.iter().cycle().skip(random.next_index(shards.len())).take(count) {
                 let file = OpenOptions::new().read(true).write(true).open(&payload.file).expect("opens");
-                let (at, mut byte) = (payload.at + random.next_below(payload.length as u64), [0]);
+                let at = payload.at + random.next_below(payload.length as u64);
+                let mut byte = [0];
                 file.read_exact_at(&mut byte, at).expect("reads");
                 file.write_all_at(&[byte[0] ^ (1 << random.next_below(8))], at).expect("writes");
             }
@@ -152,7 +155,8 @@ impl Disks {
     }
 
     fn rescan_changed_segments(&mut self, nodes: &[String]) -> BTreeMap<String, Change> {
-        let (mut known, mut changed) = (std::mem::take(&mut self.segments), BTreeMap::<String, Change>::new());
+        let mut known = std::mem::take(&mut self.segments);
+        let mut changed = BTreeMap::<String, Change>::new();
         for node in nodes {
             for entry in fs::read_dir(self.folder.join(node).join("disk0/segments")).expect("segments").flatten() {
                 let key = (node.clone(), entry.path());
@@ -163,8 +167,8 @@ impl Disks {
                 let mut segment = known.remove(&key).unwrap_or_default();
                 if segment.read_at != read_at {
                     let now = Segment { read_at, ..Segment::read(node, &key.1) };
-                    let (change, mut new) =
-                        (changed.entry(node.clone()).or_default(), now.shards.iter().skip(segment.shards.len()));
+                    let change = changed.entry(node.clone()).or_default();
+                    let mut new = now.shards.iter().skip(segment.shards.len());
                     change.has_healed |= new.any(|shard| self.whole.contains_key(&shard.stripe.item));
                     change.has_erased |=
                         now.erased.len() > segment.erased.len() || now.shards.len() < segment.shards.len();
@@ -217,7 +221,8 @@ fn require_complete_stripe(shards: &[&Shard], status: &Value) -> Result<Vec<Shar
         |volume: &&Value| expect_json_str(&volume["volume"]).trim_start_matches(char::is_alphabetic).parse() == Ok(id);
     let volume =
         expect_json_array(&status["volumes"]).iter().find(has_id).ok_or_else(|| format!("there is no volume {id}"))?;
-    let (mut whole, mut districts) = (Vec::new(), BTreeMap::<_, BTreeSet<_>>::new());
+    let mut whole = Vec::new();
+    let mut districts = BTreeMap::<_, BTreeSet<_>>::new();
     for (slot, node) in (0..).zip(expect_json_array(&volume["nodes"]).iter().map(expect_json_str)) {
         let there = shards.iter().filter(|shard| shard.slot == slot && shard.node == node);
         let newest = there.clone().map(|shard| shard.placement_epoch).max();
@@ -239,7 +244,8 @@ impl Segment {
     fn read(node: &str, path: &Path) -> Self {
         let mut segment = Self::default();
         let Some(file) = crate::damage::open_segment(path) else { return segment };
-        let (mut at, mut header) = (BLOCK_BYTES as u64, [0; HEADER_BYTES]);
+        let mut at = BLOCK_BYTES as u64;
+        let mut header = [0; HEADER_BYTES];
         while file.read_exact_at(&mut header, at).is_ok() {
             let word = |at| u32::from_be_bytes(byte_array_at(&header, at));
             if !header.starts_with(b"SRrecord") || crc32c(&header[..HEADER_CRC_AT]) != word(HEADER_CRC_AT) {
@@ -251,8 +257,8 @@ impl Segment {
             let payload =
                 Payload { file: path.to_owned(), at: at - length as u64, length, crc32c: word(PAYLOAD_CRC_AT) };
             if header[10] == 1 {
-                let (item, volume) =
-                    (u128::from_be_bytes(byte_array_at(&header, 16)), u64::from_be_bytes(byte_array_at(&header, 40)));
+                let item = u128::from_be_bytes(byte_array_at(&header, 16));
+                let volume = u64::from_be_bytes(byte_array_at(&header, 40));
                 let stripe = Stripe { item, upload_epoch: word(12), volume };
                 segment.shards.push(Shard {
                     node: node.to_owned(),
@@ -283,8 +289,8 @@ impl Scope {
         let mut scopes = Vec::new();
         while let Some((kind, rest)) = tombstone.split_first() {
             let item = || u128::from_be_bytes(byte_array_at(rest, 0));
-            let (word, long) =
-                (|at| u32::from_be_bytes(byte_array_at(rest, at)), |at| u64::from_be_bytes(byte_array_at(rest, at)));
+            let word = |at| u32::from_be_bytes(byte_array_at(rest, at));
+            let long = |at| u64::from_be_bytes(byte_array_at(rest, at));
             let (scope, length) = match kind {
                 1 => (Self::Item(item()), 16),
                 2 => (Self::Upload { item: item(), epoch: word(16), first_chunk: long(20) }, 28),
@@ -339,7 +345,8 @@ mod tests {
     #[test]
     #[should_panic(expected = "a shard was released early")]
     fn a_shard_that_is_missing_or_released_early_is_noticed_whatever_the_cluster_says() {
-        let (folder, nodes) = (tempfile::tempdir().unwrap(), ["n1", "n2", "n3"].map(str::to_owned));
+        let folder = tempfile::tempdir().unwrap();
+        let nodes = ["n1", "n2", "n3"].map(str::to_owned);
         for node in &nodes {
             let segments = folder.path().join(node).join("disk0/segments");
             fs::create_dir_all(&segments).unwrap();
@@ -348,7 +355,8 @@ mod tests {
         let told = nodes.each_ref().map(|node| json!({ "name": node, "district": node, "state": "healthy" }));
         let status = |slots: [&str; 2]| json!({ "nodes": told, "volumes": [{ "volume": "v1", "nodes": slots }] });
         let release = |slot| [3, 0, 0, 0, 0, 0, 0, 0, 1, slot, 0, 0, 0, 0];
-        let (mut disks, items) = (Disks::from_nodes_folder(folder.path().to_owned()), ["0".to_owned()]);
+        let mut disks = Disks::from_nodes_folder(folder.path().to_owned());
+        let items = ["0".to_owned()];
         append_record(&disks, "n1", [1, 0, 0], b"first");
         append_record(&disks, "n2", [1, 1, 0], b"second");
         assert_eq!(disks.rescan_and_find_healing_node(&nodes), None);

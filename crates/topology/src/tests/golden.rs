@@ -202,8 +202,12 @@ fn commands_have_these_bytes() {
 
 #[test]
 fn repairs_and_scrubs_have_these_bytes() {
-    let (item, disk, node) = (ItemId::new([7; 16]), slot().disk, NodeId(1));
-    let (volume, at, chunk) = (VolumeId(7), ShardIndex(1), ChunkIndex(3));
+    let item = ItemId::new([7; 16]);
+    let disk = slot().disk;
+    let node = NodeId(1);
+    let volume = VolumeId(7);
+    let at = ShardIndex(1);
+    let chunk = ChunkIndex(3);
     let mut repair = RepairRow {
         volume,
         slot: at,

@@ -30,7 +30,8 @@ fn change_kind_command(nodes: &[u64], kind: NodeKind) -> Command {
 
 #[test]
 fn a_node_holds_keys_until_it_has_reported_that_they_are_gone() {
-    let (mut rows, report) = (six_node_cluster(), |kind| Command::NoteKind(NodeId(4), kind));
+    let mut rows = six_node_cluster();
+    let report = |kind| Command::NoteKind(NodeId(4), kind);
     for (command, kind, events) in [
         (report(Storage), Catalogue, 0),
         (change_kind_command(&[4], Storage), Shedding, 1),

@@ -270,7 +270,8 @@ fn an_old_place_that_may_have_the_last_shard_is_never_forgotten() {
     let mut rows = cluster_rows(&[3, 4, 4], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = add_full_closed_volume(&mut rows);
     let of = |nodes: std::ops::Range<u64>| *volume.slots.iter().find(|slot| nodes.contains(&slot.node.0)).expect("two");
-    let (first, second) = (of(4..8), of(8..12));
+    let first = of(4..8);
+    let second = of(8..12);
     mark_node_lost(&mut rows, first.node.0);
     let [row] = plan(&mut rows)[..] else { panic!("{:?}", under_way(&rows)) };
     // It moves, and lacks a shard: the move does not end.

@@ -17,7 +17,8 @@ fn c3_adopted_slots_are_where_the_lost_metadata_had_them_and_a_liar_gets_no_seco
     complete_all_moves(&mut lost);
     let moved = stored_volume(&lost, volume.id);
     let found = [0, 1].map(|index| {
-        let (slot, place) = (ShardIndex(index), moved.slots[usize::from(index)]);
+        let slot = ShardIndex(index);
+        let place = moved.slots[usize::from(index)];
         OrphanSlot {
             volume: volume.id,
             slot,

@@ -74,7 +74,8 @@ fn a_rebuild_shares_the_lines_and_keeps_each_volume_as_spread_as_it_can() {
     ] {
         let mut rows = cluster_with_first_node_lost(&shape, span);
         let busiest = |seen| busiest_line_bytes(&moves::simulate_moves(&rows, &seen).expect("reads").crossing);
-        let (before, now) = (busiest(PlanMoves::default()), busiest(plan_that_spreads_rebuilds()));
+        let before = busiest(PlanMoves::default());
+        let now = busiest(plan_that_spreads_rebuilds());
         assert!(now > 0 && now <= before.min(busiest_gib_max << 30), "{shape:?} {span:?}: {now} after {before}");
         assert_eq!(rebuild_and_count_max_per_district(&mut rows), slots_in_a_district, "{shape:?} {span:?}");
     }

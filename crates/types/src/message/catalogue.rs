@@ -121,7 +121,8 @@ impl Catalogue {
 /// where an argument could hold one.
 fn resolve_cli_and_web_marks(source: &str, shown: &str, hidden: &str) -> String {
     let source = source.replace(&format!("<{shown}>"), "").replace(&format!("</{shown}>"), "");
-    let (opening, closing) = (format!("<{hidden}>"), format!("</{hidden}>"));
+    let opening = format!("<{hidden}>");
+    let closing = format!("</{hidden}>");
     let mut pieces = source.split(&opening);
     let first = pieces.next();
     let others = pieces.map(|piece| piece.split_once(&closing).expect("a catalogue closes each mark").1);

@@ -123,7 +123,8 @@ impl Cursor<'_> {
             return Some(checked_date(all / 10_000, all / 100 % 100, all % 100));
         }
         let in_figures = |rest: &mut Self| {
-            let (year, separator) = (rest.parse_digits(4..=4)?, rest.consume_any_word(&["-", "/", "."])?);
+            let year = rest.parse_digits(4..=4)?;
+            let separator = rest.consume_any_word(&["-", "/", "."])?;
             let month = rest.parse_digits(1..=2)?;
             rest.consume_any_word(&[separator])?;
             Some(checked_date(year, month, rest.parse_digits(1..=2)?))
@@ -131,7 +132,8 @@ impl Cursor<'_> {
         self.parse_or_backtrack(in_figures).or_else(|| {
             let year =
                 self.parse_or_backtrack(|rest| rest.parse_year().filter(|_| rest.consume_any_word(&["年"]).is_some()));
-            let (is_implied, year) = (year.is_none(), year.or_else(|| Some(today?.year().into()))?);
+            let is_implied = year.is_none();
+            let year = year.or_else(|| Some(today?.year().into()))?;
             let (month, _, day, _) = (
                 self.parse_number_below_100()?,
                 self.consume_any_word(&["月"])?,
@@ -419,15 +421,19 @@ mod tests {
         for _ in 0..20_000 {
             let at = UnixMillis(60_000 * i64::try_from(below(60_000_000)).unwrap());
             let local = at.to_beijing_datetime().unwrap();
-            let (year, month, day, hour, minute) =
-                (local.year(), local.month(), local.day(), local.hour(), local.minute());
+            let year = local.year();
+            let month = local.month();
+            let day = local.day();
+            let hour = local.hour();
+            let minute = local.minute();
             let dates = [
                 format!("{year}-{month:02}-{day:02} "),
                 format!("{year}/{month}/{day} "),
                 format!("{year}年{month}月{day}日"),
                 format!("{year}年{}月{}号", chinese_numeral(month), chinese_numeral(day)),
             ];
-            let (half, of_twelve) = (usize::from(hour > 11), (hour + 11) % 12 + 1);
+            let half = usize::from(hour > 11);
+            let of_twelve = (hour + 11) % 12 + 1;
             let clocks = [
                 format!("{hour}:{minute:02}"),
                 format!("{}时{}分", chinese_numeral(hour), chinese_numeral(minute)),

@@ -82,7 +82,9 @@ struct Check {
 
 impl Drill {
     pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (output, kek, to) = (globals.output(), recover_key_from_files(&self.shares)?, &self.to);
+        let output = globals.output();
+        let kek = recover_key_from_files(&self.shares)?;
+        let to = &self.to;
         if to.exists() {
             return Err(Failure::failed(msg!("path-already-exists", path = to)));
         }
@@ -133,11 +135,10 @@ impl Drill {
 impl Check {
     fn test_recovery_and_build_report(self, state: &State, rows: &dyn Rows) -> Result<Report, Failure> {
         let ((id, source), head) = state.archive.as_ref().zip(state.head.as_deref()).expect("a drill takes no backups");
-        let (system, archive) = (
-            clock::clock_and_random()?,
-            ArchiveRegister::read(rows).map_err(offline_node_failure)?.find_by_id(*id)?.clone(),
-        );
-        let (began_at, mut left) = (system.clock.wall(), archive.counts.copied);
+        let system = clock::clock_and_random()?;
+        let archive = ArchiveRegister::read(rows).map_err(offline_node_failure)?.find_by_id(*id)?.clone();
+        let began_at = system.clock.wall();
+        let mut left = archive.counts.copied;
         let mut wanted = self.sample.map_or(left, |sample| sample.min(left));
         let bar = self.output.new_count_progress_bar("items", wanted);
         // Each item is taken with the chance that leaves every sample equally likely.
@@ -155,7 +156,8 @@ impl Check {
             .iter()
             .filter_map(|shown| Record::from_bytes(&shown.record).ok())
             .collect();
-        let (signers, ledger) = (possible_signers(&people, began_at), tree::head(rows).map_err(offline_node_failure)?);
+        let signers = possible_signers(&people, began_at);
+        let ledger = tree::head(rows).map_err(offline_node_failure)?;
         let items = COUNTERS.read(rows, &()).map_err(offline_node_failure)?.unwrap_or_default().items;
         Ok(Report {
             format: FORMAT.to_owned(),

@@ -41,7 +41,8 @@ struct Draft {
 impl Kit {
     pub(super) fn create_drafts(to: &Path, safe: Option<&Path>) -> Result<Self, Failure> {
         let whole = |path: &Path| std::path::absolute(path).map_err(Failure::file_error_mapper("find", path));
-        let (to, safe) = (whole(to)?, safe.map(whole).transpose()?);
+        let to = whole(to)?;
+        let safe = safe.map(whole).transpose()?;
         if safe.as_ref().is_some_and(|safe| safe.starts_with(&to) || to.starts_with(safe)) {
             return Err(Failure::usage(msg!("kit-safe-not-apart")));
         }

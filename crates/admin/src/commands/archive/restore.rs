@@ -79,8 +79,9 @@ struct Made<'a> {
 
 impl Restore {
     pub(in crate::commands) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (output, system, kek) =
-            (globals.output(), clock::clock_and_random()?, recover_key_from_files(&self.shares)?);
+        let output = globals.output();
+        let system = clock::clock_and_random()?;
+        let kek = recover_key_from_files(&self.shares)?;
         let to = std::path::absolute(&self.to).map_err(Failure::file_error_mapper("find", &self.to))?;
         let kit = Kit::create_drafts(&to, self.safe.as_deref())?;
         kit::warn_of_secrets_on_same_medium(output, self.shares.iter().chain(&self.safe), &to);
@@ -95,13 +96,17 @@ impl Restore {
         let places = settings_for_places(self.places, &self.credentials, &self.regions)?;
         let mut states = States::find(places, self.head, &kek, output).await?;
         let genesis = states.genesis.clone();
-        let (voters, passphrase) = (choose_voters(&genesis, &requests)?, self.passphrase.choose_new(output)?);
+        let voters = choose_voters(&genesis, &requests)?;
+        let passphrase = self.passphrase.choose_new(output)?;
 
         let drafts = kit.draft_paths();
         for backup in &self.backups {
             signals::run_until_interrupted(states.add_backup(backup, &drafts.machines)).await?;
         }
-        let (asked, key, reason, mut all) = (requests.clone(), kek.clone(), self.reason, states.all.clone());
+        let asked = requests.clone();
+        let key = kek.clone();
+        let reason = self.reason;
+        let mut all = states.all.clone();
         // Anybody with the credentials can write a name.
         all.retain(|state| state.head.is_some() || state.archive.is_none());
         let runtime = tokio::runtime::Handle::current();
@@ -122,8 +127,8 @@ impl Restore {
             states.run_on_chosen_state(&drafts.machines, planning).await?;
         std::fs::rename(metadata.path(), drafts.machines.join(METADATA))
             .map_err(Failure::file_error_mapper("write", &to))?;
-        let ((PlannedRestore { order, items, archives }, absent), head) =
-            (made, state.head.as_ref().unwrap_or(&states.newest));
+        let (PlannedRestore { order, items, archives }, absent) = made;
+        let head = state.head.as_ref().unwrap_or(&states.newest);
         let is_given =
             |id| states.all.iter().any(|state| state.archive.as_ref().is_some_and(|(given, _)| *given == id));
         let plan = order.plan.clone();
@@ -196,7 +201,8 @@ fn settings_for_places(
     {
         return Err(Failure::usage(msg!("archive-credentials-for-each")));
     }
-    let (mut credentials, mut regions) = (credentials.iter().cycle().cloned(), regions.iter().cycle().cloned());
+    let mut credentials = credentials.iter().cycle().cloned();
+    let mut regions = regions.iter().cycle().cloned();
     let settings = |place: String| match place.contains("://") {
         true => {
             Place { place, credentials: credentials.next(), region: regions.next().unwrap_or_default() }.into_settings()
@@ -215,7 +221,8 @@ fn choose_voters(genesis: &Genesis, requests: &[NodeRequest]) -> Result<Vec<usiz
             plan::choose_first_voters(&districts, &requests.iter().map(NodeRequest::kind).collect::<Vec<_>>(), None)
         }
         Some(_) | None => {
-            let (policy, scheme) = (Message::term(class.promise), class.widest);
+            let policy = Message::term(class.promise);
+            let scheme = class.widest;
             Err(Failure::usage(msg!("archive-restore-too-few-machines", policy, scheme)))
         }
     }
@@ -225,7 +232,8 @@ impl Made<'_> {
     /// Writes authorities, admissions and a context, and answers the cluster's new fingerprint.
     fn write_kit(&self, parts: &Parts, passphrase: &str, system: &ClockAndRandom) -> Result<String, Failure> {
         let Self { head, genesis, plan, requests, kek } = *self;
-        let (cluster, now) = (genesis.create.cluster.cluster, system.clock.wall());
+        let cluster = genesis.create.cluster.cluster;
+        let now = system.clock.wall();
         let clients = Authority::create(AuthorityKind::Client, cluster, now)?;
         let peers = Authority::create(AuthorityKind::Peer, cluster, now)?;
         write_authorities(&parts.safe, [&clients, &peers], passphrase, system)?;

@@ -79,7 +79,8 @@ impl States {
         kek: &KeyEncryptionKey,
         output: Output,
     ) -> Result<Self, Failure> {
-        let (mut all, key) = (Vec::new(), BackupKey::derive(kek));
+        let mut all = Vec::new();
+        let key = BackupKey::derive(kek);
         let mut unopened = None;
         for settings in places {
             let source: Arc<dyn ArchiveReader> = targets::open(&settings, clock::clock_and_random()?.clock).await?;
@@ -102,8 +103,8 @@ impl States {
                     object.name["heads/".len()..].starts_with(start.trim_start_matches("heads/"))
                         || name.position.history.to_string() == *start
                 };
-                let (is_named, of) =
-                    (named.as_ref().is_some_and(is_meant), (&name.cluster, name.archive, &name.position.history));
+                let is_named = named.as_ref().is_some_and(is_meant);
+                let of = (&name.cluster, name.archive, &name.position.history);
                 let is_newest = seen.insert((of, false));
                 if (is_named && seen.insert((of, true))) || (is_newest && seen.len() <= STATES_MAX) {
                     let head = open_first_readable_head(
@@ -156,7 +157,8 @@ impl States {
         if let Some(file) = found.damaged_heads().first().filter(|_| path.is_dir()) {
             return Err(Failure::from(BackupError::Damaged(file.clone())).or_hint(msg!("hint-name-complete-backup")));
         }
-        let (stored, place) = (backups::choose_backup(&found, path)?, path.display().to_string());
+        let stored = backups::choose_backup(&found, path)?;
+        let place = path.display().to_string();
         let mut state = State {
             is_named: self.named.as_ref() == Some(&place),
             place,
@@ -189,7 +191,9 @@ impl States {
     ) -> Result<Chosen<T>, Failure> {
         let mut failure = None;
         for state in self.all.iter().filter(|state| state.is_named || self.named.is_none()) {
-            let (all, own, work) = (self.all.clone(), state.clone(), work.clone());
+            let all = self.all.clone();
+            let own = state.clone();
+            let work = work.clone();
             // After a failure, not even a name lets an older state stand in unseen.
             let is_forced = state.is_named && failure.is_none();
             let look = move |rows: &mut dyn Rows, held| {
@@ -218,7 +222,9 @@ impl States {
     pub(super) fn json_cell(&self) -> Cell {
         cell::list(&self.all, |it| {
             let StatePosition { history, records, at } = &it.position;
-            let (place, head, items) = (&it.place, &it.name, it.items);
+            let place = &it.place;
+            let head = &it.name;
+            let items = it.items;
             Cell::Named(keys![place, head, history: cell::text(history), written_at: at, records, items])
         })
     }
@@ -293,7 +299,8 @@ async fn open_first_readable_head(
 
 /// A history that legal and the head have given up does not count.
 fn descends_from_all(rows: &dyn Rows, states: &[State]) -> Result<bool, RowError> {
-    let (lineage, register) = (Lineage::read(rows)?, ArchiveRegister::read(rows)?);
+    let lineage = Lineage::read(rows)?;
+    let register = ArchiveRegister::read(rows)?;
     Ok(states.iter().all(|State { position, head, .. }| {
         (lineage.descends_from(position) && head.as_ref().is_none_or(|head| head.is_ledger_prefix_of(rows)))
             || register.archives.iter().any(|row| position.is_discarded_in(row))
@@ -306,7 +313,8 @@ fn copy_backup(path: &Path, folder: &Path) -> Result<(), Failure> {
     let head = &backups::choose_backup(&found, path)?.head;
     write_private_atomically(&folder.join(CONTENTS), &head.contents)?;
     for part in &head.parts {
-        let (mut from, to) = (found.open_part(&part.name)?, folder.join(hex::encode(&part.name)));
+        let mut from = found.open_part(&part.name)?;
+        let to = folder.join(hex::encode(&part.name));
         let copied = File::create_new(&to)
             .and_then(|mut file| std::io::copy(&mut from, &mut file).and_then(|_| file.sync_all()));
         copied.map_err(Failure::file_error_mapper("write", &to))?;

@@ -44,7 +44,8 @@ pub(in crate::commands) struct Compared {
 
 impl Load {
     pub(super) async fn load_archive_state_onto_node(self, globals: &Globals) -> Result<(), Failure> {
-        let (output, config) = (globals.output(), NodeHome::at(&self.home).load_config()?);
+        let output = globals.output();
+        let config = NodeHome::at(&self.home).load_config()?;
         let kek = match (&self.key_encryption_key, &config.keys.voter) {
             (Some(path), _) => read_kek(path)?,
             (None, Some(keys)) => key_files::read_key_in_force(&config, &keys.kek).map_err(offline_node_failure)?,
@@ -76,9 +77,12 @@ pub(in crate::commands) async fn compare_plan_with_archives(
     planned: &mut PlannedRestore,
     kek: &KeyEncryptionKey,
 ) -> Result<Compared, Failure> {
-    let (key, own, mut compared) = (BackupKey::derive(kek), planned.lineage.own_history(), Compared::default());
+    let key = BackupKey::derive(kek);
+    let own = planned.lineage.own_history();
+    let mut compared = Compared::default();
     for row in &planned.archives {
-        let (archive, place) = (&row.name, &row.settings.place);
+        let archive = &row.name;
+        let place = &row.settings.place;
         let found = match targets::open(&row.settings, clock::clock_and_random()?.clock).await {
             Ok(source) => compare::newer_states(&*source, (planned.cluster, row), &planned.lineage, &key).await,
             Err(refusal) => Err(refusal),

@@ -68,7 +68,9 @@ pub(super) async fn propose(
     let record = client.ask(asked).await?.record_seq;
     let listed = client.ask(ListAdmissionsRequest {}).await?.admissions;
     let node = listed.into_iter().find(|admission| admission.record_seq == record).map(|admission| admission.node);
-    let (hosts, district, fingerprint) = (request.hosts().0, &request.district, request.fingerprint());
+    let hosts = request.hosts().0;
+    let district = &request.district;
+    let fingerprint = request.fingerprint();
     let json = keys![proposal: record, node, address: request.client_address, hosts, district, fingerprint];
     let json = json.followed_by(show::kind_field_if_storage_node(&request)).to_json();
     let fields = fields![proposal: record, node, names_for_clients: hosts, district, fingerprint]
@@ -114,7 +116,8 @@ async fn print_admissions(globals: &Globals) -> Result<(), Failure> {
 
 impl Write {
     fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (Self { request, node, from, to, replaces, compared, passphrase }, output) = (self, globals.output());
+        let Self { request, node, from, to, replaces, compared, passphrase } = self;
+        let output = globals.output();
         let asked = read_node_request(&request)?;
         let genesis = read_genesis(&from.join("genesis.cbor"))?;
         // The same disks are the same machine, with new keys.
@@ -137,7 +140,8 @@ impl Write {
             &msg!("confirm-node-names-and-fingerprint"),
         )?;
         let authority = |kind| load_authority(&from.join("authorities"), kind, &passphrase.lazy_provider(output));
-        let (clients, peers) = (authority(AuthorityKind::Client)?, authority(AuthorityKind::Peer)?);
+        let clients = authority(AuthorityKind::Client)?;
+        let peers = authority(AuthorityKind::Peer)?;
         let admitting = NodeAdmitter { clients: &clients, peers: &peers, genesis: &genesis, now: now()? };
         let to = to.unwrap_or_else(|| format!("{node}.admission").into());
         let admission = admitting.issue_admission(&asked, node, None)?;
@@ -157,7 +161,8 @@ fn inherited_host_name_warnings(
     asked: &NodeRequest,
     replaces: &[NodeId],
 ) -> Result<Vec<Message>, Failure> {
-    let (hosts, mut warnings) = (asked.hosts(), Vec::new());
+    let hosts = asked.hosts();
+    let mut warnings = Vec::new();
     let host_of = |address| Hosts::new(address, &BTreeMap::new());
     for first in genesis.nodes.iter().filter(|first| first.id != own && !genesis.create.cluster.trial) {
         let Some(name) = hosts.first_name_shared_with(&Hosts::new(&first.client_address, &first.labels)) else {

@@ -119,7 +119,9 @@ impl Founding<'_> {
         to: &Path,
         passphrase: &Passphrase,
     ) -> Result<[String; 3], Failure> {
-        let (output, plan, system) = (globals.output(), self.plan()?, clock::clock_and_random()?);
+        let output = globals.output();
+        let plan = self.plan()?;
+        let system = clock::clock_and_random()?;
         let founder = NewClusterSecrets::generate(self.name, &system)?;
         let founded = founder.found_cluster(self.cluster_choices(&plan), &plan.requests)?;
         founded.genesis.check_by_dry_run()?;
@@ -198,7 +200,8 @@ impl Founding<'_> {
                 return Err(Failure::usage(message).or_hint(msg!("hint-separate-security-and-ops")));
             }
         }
-        let (scheme, first_scheme) = (self.scheme, plan::first_scheme(districts, self.scheme, promise));
+        let scheme = self.scheme;
+        let first_scheme = plan::first_scheme(districts, self.scheme, promise);
         Ok(Plan { people: &self.people, requests, profiles, promise, scheme, first_scheme, voters, warnings })
     }
 }
@@ -254,7 +257,8 @@ pub(crate) fn read_requests(files: &[PathBuf]) -> Result<Vec<NodeRequest>, Failu
     require_distinct_machines(files, &requests)?;
     let own_version = env!("CARGO_PKG_VERSION");
     let Some(other) = requests.iter().find(|request| request.version != own_version) else { return Ok(requests) };
-    let (address, version) = (&other.client_address, &other.version);
+    let address = &other.client_address;
+    let version = &other.version;
     Err(Failure::failed(msg!("node-request-version-mismatch", address, version, own_version))
         .or_hint(msg!("hint-install-one-version")))
 }
@@ -306,7 +310,9 @@ impl Plan<'_> {
         if first_scheme == scheme {
             return msg!("cluster-create-scheme", scheme, times = size(scheme));
         }
-        let (times, first_times, nodes) = (size(scheme), size(first_scheme), scheme.total_shards());
+        let times = size(scheme);
+        let first_times = size(first_scheme);
+        let nodes = scheme.total_shards();
         msg!("cluster-create-scheme-grows", first_scheme, first_times, scheme, times, nodes)
     }
 

@@ -100,7 +100,8 @@ struct Run<'a> {
 
 impl Deploy {
     pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (output, inventory) = (globals.output(), Inventory::read(&self.inventory)?);
+        let output = globals.output();
+        let inventory = Inventory::read(&self.inventory)?;
         let is_new = !self.to.exists();
         let warnings = if is_new { inventory.validate_founding_for_warnings()? } else { Vec::new() };
         let to_install = match &self.bundle {
@@ -206,7 +207,8 @@ impl<'a> Run<'a> {
         for (one, request) in open.iter().filter(|(one, _)| matches!(one.part, Part::Person(_))) {
             self.issue_welcome(one, request)?;
         }
-        let (client, mut started) = (self.connect_as_ops()?, Vec::new());
+        let client = self.connect_as_ops()?;
+        let mut started = Vec::new();
         for (one, request) in open {
             match one.part {
                 Part::Node(node) => started
@@ -271,7 +273,8 @@ impl<'a> Run<'a> {
 
     /// Gives a person or a console its certificate. One that the cluster did not begin with is left to a security officer to register.
     fn issue_welcome(&mut self, one: &Found<'_>, request: &Path) -> Result<(), Failure> {
-        let (person, folder) = (read_listed_person(one, request)?, self.deploy.to.join("people"));
+        let person = read_listed_person(one, request)?;
+        let folder = self.deploy.to.join("people");
         let file = self.deploy.welcome_path(one.part.name());
         let is_first = self.genesis.create.principals.iter().any(|first| first.key == pki::key_hash(&person.key));
         if !is_first || !file.exists() {
@@ -281,7 +284,8 @@ impl<'a> Run<'a> {
             pki::write_certificate(&folder.join(format!("{}.pem", person.id)), &certificate)?;
         }
         if !is_first {
-            let (name, pem) = (person.id.as_str(), format!("{}.pem", person.id));
+            let name = person.id.as_str();
+            let pem = format!("{}.pem", person.id);
             let roles = person.roles.iter().flat_map(|role| ["--role", role.name()]);
             let unit = person.unit.iter().flat_map(|unit| ["--unit", unit.as_str()]);
             let command = pasted::command_line(
@@ -319,8 +323,8 @@ impl<'a> Run<'a> {
                     let Some(id) = self.find_or_propose_admission(client, node, &request).await? else {
                         return Ok(false);
                     };
-                    let (clients, peers) =
-                        (self.unlock_authority(AuthorityKind::Client)?, self.unlock_authority(AuthorityKind::Peer)?);
+                    let clients = self.unlock_authority(AuthorityKind::Client)?;
+                    let peers = self.unlock_authority(AuthorityKind::Peer)?;
                     let admitting =
                         NodeAdmitter { clients: &clients, peers: &peers, genesis: &self.genesis, now: clock::now()? };
                     let path = file.with_extension("admission");
@@ -345,7 +349,8 @@ impl<'a> Run<'a> {
         node: &inventory::Node,
         request: &NodeRequest,
     ) -> Result<Option<NodeId>, Failure> {
-        let (bytes, listed) = (request.to_bytes(), client.ask(ListAdmissionsRequest {}).await?.admissions);
+        let bytes = request.to_bytes();
+        let listed = client.ask(ListAdmissionsRequest {}).await?.admissions;
         let record =
             match listed.into_iter().find(|one| one.request == bytes && one.state() != Some(ChangeState::Withdrawn)) {
                 Some(one) if one.state() == Some(ChangeState::Approved) => {
@@ -360,13 +365,15 @@ impl<'a> Run<'a> {
                     client.ask(ProposeNodeRequest { request: bytes.into(), ..Default::default() }).await?.record_seq
                 }
             };
-        let (address, fingerprint) = (&request.client_address, request.fingerprint());
+        let address = &request.client_address;
+        let fingerprint = request.fingerprint();
         self.next_steps.push(msg!("hint-deploy-approve-node", address, fingerprint, record));
         Ok(None)
     }
 
     fn start_consoles(&mut self, inventory: &Inventory, open: &[(&Found<'_>, PathBuf)]) -> Result<(), Failure> {
-        let (domain, mut is_changed) = (inventory.console_domain.as_deref().unwrap_or_default(), false);
+        let domain = inventory.console_domain.as_deref().unwrap_or_default();
+        let mut is_changed = false;
         for (one, _) in open {
             let Part::Console(console) = one.part else { continue };
             let port = console.origin_port(domain).unwrap_or_default().to_string();
@@ -386,7 +393,9 @@ impl<'a> Run<'a> {
     }
 
     fn print_summary(self, inventory: &Inventory, remark: Option<Message>) -> Result<(), Failure> {
-        let (cluster, fingerprint, folder) = (self.place.cluster, &self.fingerprint, &self.deploy.to);
+        let cluster = self.place.cluster;
+        let fingerprint = &self.fingerprint;
+        let folder = &self.deploy.to;
         let consoles: Vec<_> = inventory.consoles.iter().map(|console| &console.origin).collect();
         let differences: Vec<_> = self.differences.iter().map(|one| difference_columns().fields_of_row(one)).collect();
         let next_steps: Vec<_> = self.next_steps.iter().chain(&remark).cloned().collect();
@@ -487,7 +496,8 @@ fn read_listed_person(one: &Found<'_>, request: &Path) -> Result<Person, Failure
         Part::Person(person) => person.roles_and_unit(),
         Part::Console(_) | Part::Node(_) => (vec![Role::Console], None),
     };
-    let (person, name) = (Person { unit, ..read_person_request(request, roles)? }, one.part.name());
+    let person = Person { unit, ..read_person_request(request, roles)? };
+    let name = one.part.name();
     if person.id.as_str() == name {
         return Ok(person);
     }

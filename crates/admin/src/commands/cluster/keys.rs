@@ -68,7 +68,8 @@ impl Keys {
         match self {
             Self::Draw { to } => generate_key_shares(globals, &to),
             Self::Seal { shares, request, to, compared } => {
-                let (kek, request) = (recover_key_from_files(&shares)?, read_node_request(&request)?);
+                let kek = recover_key_from_files(&shares)?;
+                let request = read_node_request(&request)?;
                 compared.confirm_fingerprint(
                     globals,
                     "fingerprint",
@@ -80,7 +81,8 @@ impl Keys {
             }
             Self::Propose { file, reason } => {
                 let keys = NextKeys::read_public_part(&file)?;
-                let (key_id, log_key) = (keys.kek.to_vec().into(), keys.log.to_vec().into());
+                let key_id = keys.kek.to_vec().into();
+                let log_key = keys.log.to_vec().into();
                 let request = ProposeKeysRequest { key_id, log_key, reason, ..Default::default() };
                 let record = globals.connect_client(UsualRole::Ops)?.ask(request).await?.record_seq;
                 shown::print_change_and_record(globals, "proposal", record, record)
@@ -117,7 +119,8 @@ fn generate_key_shares(globals: &Globals, to: &Path) -> Result<(), Failure> {
 }
 
 fn print_key_fingerprint(globals: &Globals, kek: &KeyEncryptionKey, next: Message) -> Result<(), Failure> {
-    let (key, fingerprint) = (kek.id().to_string(), key_ring::public_identifiers(kek).fingerprint());
+    let key = kek.id().to_string();
+    let fingerprint = key_ring::public_identifiers(kek).fingerprint();
     let fields = fields![key, fingerprint_of_the_keys: fingerprint];
     show::print_with_notes(globals.output(), &keys![key, fingerprint].to_json(), fields, [next])
 }

@@ -27,7 +27,8 @@ pub(crate) struct SetKind {
 
 impl SetKind {
     pub(super) async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        let (output, last_in_district) = (globals.output(), self.last_in_district);
+        let output = globals.output();
+        let last_in_district = self.last_in_district;
         let (node_ids, kind): (Vec<_>, _) = (self.nodes.iter().map(|node| node.0).collect(), self.kind.clone());
         let asked = PlanKindRequest { node_ids: node_ids.clone(), kind: kind.clone(), last_in_district };
         let planned = client.ask(asked).await?;

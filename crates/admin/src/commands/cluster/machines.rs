@@ -133,7 +133,8 @@ impl Which {
         if change == "lost" && lost_in_ms == 0 && unreadable > 0 {
             globals.output().warn(msg!("loss-leaves-volumes-unreadable", count = unreadable));
         } else if planned.reason.is_empty() && planned.moving_bytes > 0 && planned.moving_volumes > 0 {
-            let (volumes, size) = (planned.moving_volumes, format_short_size(planned.moving_bytes));
+            let volumes = planned.moving_volumes;
+            let size = format_short_size(planned.moving_bytes);
             let lasts = duration_text(planned.lasts_ms);
             globals.output().warn(msg!("volumes-move-elsewhere", size, volumes, lasts));
             describe_rewrites_and_traffic(&planned).into_iter().for_each(|line| globals.output().warn(line));
@@ -202,7 +203,8 @@ pub(super) async fn await_safe_to_stop(
     request: PlanStopRequest,
     wait: Duration,
 ) -> Result<PlanStopResponse, Failure> {
-    let (began, mut told) = (Instant::now(), Vec::new());
+    let began = Instant::now();
+    let mut told = Vec::new();
     loop {
         let concerns = match client.ask(request.clone()).await {
             Ok(planned) if planned.possible || began.elapsed() >= wait => return Ok(planned),

@@ -67,8 +67,11 @@ pub(super) async fn list_announce_or_end_maintenance(
     let request = request!(AnnounceMaintenanceRequest { node_ids, from_unix_ms, length_ms, reason });
     let record = client.ask(request).await?.record_seq;
     for old in replaced {
-        let (from, until) = (UnixMillis(old.from_unix_ms), UnixMillis(old.until_unix_ms));
-        let (node, person, reason) = (old.node, old.announced_by, Message::quoted(old.reason));
+        let from = UnixMillis(old.from_unix_ms);
+        let until = UnixMillis(old.until_unix_ms);
+        let node = old.node;
+        let person = old.announced_by;
+        let reason = Message::quoted(old.reason);
         output.warn(msg!("maintenance-replaced", node, from, until, person, reason));
     }
     // A power cut comes whether the cluster can bear it or not.

@@ -28,7 +28,8 @@ pub(crate) enum Orphans {
 
 pub(super) async fn list_adopt_or_dispose_orphans(globals: &Globals, step: Option<Orphans>) -> Result<(), Failure> {
     let usual = if matches!(step, Some(Orphans::Dispose(_))) { UsualRole::Legal } else { UsualRole::Ops };
-    let (client, output) = (globals.connect_client(usual)?, globals.output());
+    let client = globals.connect_client(usual)?;
+    let output = globals.output();
     let mut listed = client.ask(ListStraysRequest {}).await?;
     if let Some(Orphans::Adopt { without, .. }) = &step {
         listed.slots.retain(|slot| !without.contains(&NodeId(slot.node_id)));

@@ -97,8 +97,10 @@ impl Plan {
         let compared = survivors::compare_plan_with_archives(&mut planned, &kek).await?;
         let file = RestoreFile::new(planned.cluster, planned.order, &kek, &planned.voters)?;
         file.write(&self.to)?;
-        let (plan, output) = (&file.order.plan, globals.output());
-        let (voters, file) = (cell::list(&plan.voters, cell::text), &self.to);
+        let plan = &file.order.plan;
+        let output = globals.output();
+        let voters = cell::list(&plan.voters, cell::text);
+        let file = &self.to;
         let nodes: Vec<_> = planned.surveys.iter().map(survey::json_fields).collect();
         let json = fields![
             from: plan.node, records: plan.size, missing: plan.missing_record_count(), voters, reason: plan.reason, file, nodes,
@@ -153,7 +155,8 @@ fn write_sealed_key(path: &Path, kek: &[u8; 32], receiver: &[u8; 32]) -> Result<
 
 fn sign_order(globals: &Globals, path: &Path) -> Result<(), Failure> {
     let mut file = RestoreFile::read(path)?;
-    let (context, output) = (globals.load_context()?, globals.output());
+    let context = globals.load_context()?;
+    let output = globals.output();
     if context.cluster != file.cluster {
         return Err(Failure::usage(msg!("restore-order-context-mismatch", path = path.display())));
     }

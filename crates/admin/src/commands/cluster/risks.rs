@@ -48,11 +48,13 @@ pub(crate) fn show_machine_change_plan(globals: &Globals, planned: &PlanMachineR
 pub(super) fn describe_rewrites_and_traffic(planned: &PlanMachineResponse) -> Vec<Message> {
     let mut told = Vec::new();
     if planned.busiest_line_bytes > 0 {
-        let (district, size) = (&planned.busiest_line, format_short_size(planned.busiest_line_bytes));
+        let district = &planned.busiest_line;
+        let size = format_short_size(planned.busiest_line_bytes);
         told.push(msg!("plan-busiest-line", district, size));
     }
     if planned.reencoded_bytes > 0 {
-        let (size, lasts) = (format_short_size(planned.reencoded_bytes), duration_text(planned.reencoding_ms));
+        let size = format_short_size(planned.reencoded_bytes);
+        let lasts = duration_text(planned.reencoding_ms);
         told.push(msg!("plan-reencodes", size, lasts));
     }
     if planned.narrow_bytes > 0 {
@@ -79,7 +81,8 @@ pub(super) fn catalogue_loss_warnings(planned: &PlanMachineResponse) -> impl Ite
 /// What is still on the media that a change takes out of the cluster, and what must become of them.
 pub(super) fn describe_removed_media(media: &[RemovedMedium]) -> Vec<Message> {
     let told = |one: &RemovedMedium| {
-        let (medium, node) = (super::status::disk_or_replica_name(one), &one.node);
+        let medium = super::status::disk_or_replica_name(one);
+        let node = &one.node;
         match (one.disk_id.is_empty(), one.holds_data) {
             (true, _) => msg!("removed-replica-holds-keys", node),
             (false, Some(false)) => msg!("removed-disk-has-erased", medium, node),

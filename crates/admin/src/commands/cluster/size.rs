@@ -49,12 +49,15 @@ impl Size {
     pub(super) fn run(&self, globals: &Globals) -> Result<(), Failure> {
         let city = self.validated_city()?;
         let City { nodes, span, .. } = city;
-        let (load, rebuild, nines) = (city.district_link_load(), city.rebuild_times(), city.durability_nines());
-        let (daily_bytes, stored_bytes) = (round_to_u64(city.daily_bytes), round_to_u64(city.stored_bytes()));
+        let load = city.district_link_load();
+        let rebuild = city.rebuild_times();
+        let nines = city.durability_nines();
+        let daily_bytes = round_to_u64(city.daily_bytes);
+        let stored_bytes = round_to_u64(city.stored_bytes());
         let disks_per_node = round_to_u64(city.disks_per_node());
         let disks = disks_per_node * nodes as u64;
-        let (metadata_bytes, metadata_yearly_bytes) =
-            (round_to_u64(city.metadata_bytes()), round_to_u64(city.metadata_yearly_bytes()));
+        let metadata_bytes = round_to_u64(city.metadata_bytes());
+        let metadata_yearly_bytes = round_to_u64(city.metadata_yearly_bytes());
         let time = |hours: f64| cell::duration(whole_hours_ms(hours));
         let disk_rebuild = rebuild.map(|it| time(it.disk_hours));
         let node_rebuild = rebuild.map(|it| time(it.node_hours));
@@ -80,7 +83,8 @@ impl Size {
     }
 
     fn validated_city(&self) -> Result<City, Failure> {
-        let (districts, shards) = (usize::from(self.districts), self.scheme.total_shards());
+        let districts = usize::from(self.districts);
+        let shards = self.scheme.total_shards();
         let span_max = districts.min(shards);
         let span = self.span.and_then(|span| span.0).map_or(span_max, |count| count as usize);
         if !(1..=span_max).contains(&span) {
@@ -129,14 +133,16 @@ impl Recommended {
 
     fn describe(self) -> Message {
         let Self { scheme, span, nines, node_rebuild_ms, .. } = self;
-        let (nines, lasts) = (format!("{nines:.1}"), units::format_duration(node_rebuild_ms));
+        let nines = format!("{nines:.1}");
+        let lasts = units::format_duration(node_rebuild_ms);
         msg!("sizing-recommended", scheme, span, nines, lasts)
     }
 }
 
 fn better_scheme(city: &City) -> Option<Recommended> {
     let best = city.with_most_durable_scheme()?;
-    let (nines, node_rebuild_ms) = (best.durability_nines()?, whole_hours_ms(best.rebuild_times()?.node_hours));
+    let nines = best.durability_nines()?;
+    let node_rebuild_ms = whole_hours_ms(best.rebuild_times()?.node_hours);
     let is_better = city.durability_nines().is_none_or(|own| nines - own >= NINES_NOTICED);
     is_better.then_some(Recommended {
         scheme: best.scheme,

@@ -24,7 +24,8 @@ const REPAIR_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) async fn show(output: Output, client: &Client) -> Result<(), Failure> {
     let status = views::status_or_fail_with_views(output, client).await?;
-    let (mut json, mut left) = (json::message_to_json(&status), Fields::default());
+    let mut json = json::message_to_json(&status);
+    let mut left = Fields::default();
     if !status.concerns.is_empty()
         && let Ok(Ok(repair)) = tokio::time::timeout(REPAIR_TIMEOUT, client.ask(ShowRepairRequest {})).await
         && repair.left_bytes > 0
@@ -84,7 +85,8 @@ pub(super) async fn show(output: Output, client: &Client) -> Result<(), Failure>
 
 /// Each concern has a line that begins with its code, and its remedy below. A node before 0.4.0 sends neither.
 pub(super) fn show_concerns(page: &mut Page, status: &ShowStatusResponse) {
-    let (lang, concerns) = (page.lang(), typed::messages_from_wire(&status.concerns, &status.concerns_typed));
+    let lang = page.lang();
+    let concerns = typed::messages_from_wire(&status.concerns, &status.concerns_typed);
     page.write_message(match concerns.len() {
         0 => msg!("cluster-healthy"),
         count => msg!("cluster-needs-attention", concerns = count),
@@ -152,7 +154,8 @@ fn describe_encryption_at_rest(nodes: &[NodeStatus]) -> impl Iterator<Item = Mes
 }
 
 fn show_nodes(page: &mut Page, nodes: &[NodeStatus]) {
-    let (lang, unknown) = (page.lang(), || Cell::Message(msg!("label-view-unknown")));
+    let lang = page.lang();
+    let unknown = || Cell::Message(msg!("label-view-unknown"));
     let rounded = |ms: i64| Cell::Span(ms.saturating_add(ms.signum() * 500) / 1000 * 1000);
     page.write_table_if_any(
         nodes,
@@ -193,7 +196,8 @@ fn disk_summary(lang: Lang, node: &NodeStatus) -> Message {
     let size = |bytes| Cell::Size(bytes).render(lang);
     let disk = |disk: &DiskStatus| {
         let id = DiskId::try_from(&disk.disk_id[..]).map(|id| id.short()).unwrap_or_default();
-        let (used, free) = (size(disk.used_bytes), size(disk.free_bytes));
+        let used = size(disk.used_bytes);
+        let free = size(disk.free_bytes);
         msg!("disk-state-and-usage", disk = id, state = Message::term(&disk.state), used, free)
     };
     let silent = |disk: &SilentDisk| {

@@ -25,7 +25,8 @@ impl TransferDisk {
         let Self { disk, to, reason } = self;
         let request = request!(TransferDiskRequest { disk_id: disk, node_id: to, reason });
         let signed = globals.connect_client(UsualRole::Ops)?.sign_and_ask(request).await?;
-        let (record, decided) = (Cell::Record(signed.record_seq), signed.transferred);
+        let record = Cell::Record(signed.record_seq);
+        let decided = signed.transferred;
         let note = if decided { msg!("disk-transferred", node = to) } else { msg!("orphans-second-person-pending") };
         show::print_with_notes(globals.output(), &keys![record, decided].to_json(), fields![record], [note])
     }

@@ -29,7 +29,8 @@ impl Narrator {
     }
 
     pub(super) fn print_chapter_heading(&self, title: &Message) -> Result<(), Failure> {
-        let (number, title) = (self.chapters.fetch_add(1, Ordering::Relaxed) + 1, self.output.lang.render(title));
+        let number = self.chapters.fetch_add(1, Ordering::Relaxed) + 1;
+        let title = self.output.lang.render(title);
         let (bold, plain) = if may_colour() { ("\u{1b}[1m", "\u{1b}[0m") } else { ("", "") };
         self.output.print_raw_text(&format!("\n{bold}{number}. {title}{plain}\n"))
     }
@@ -70,7 +71,8 @@ impl Narrator {
         let left_out = [msg!("label-failure-why"), msg!("label-failure-hint")].map(|label| lang.render(&label));
         let told = refused.render(lang);
         let mut lines = told.lines().filter(|line| !left_out.iter().any(|label| line.starts_with(label)));
-        let (cause, article) = (lines.next(), lines.next().filter(|_| Rule::from_id(refused.rule_id()).is_none()));
+        let cause = lines.next();
+        let article = lines.next().filter(|_| Rule::from_id(refused.rule_id()).is_none());
         cause.into_iter().chain(article).try_for_each(|line| self.print_indented(line))
     }
 

@@ -94,7 +94,8 @@ impl<'a> Story<'a> {
         start::start_and_wait(&cluster, &narrator.output()).await?;
         narrator.print_success(&msg!("demo-cluster-in-service", nodes = NODES, districts = DISTRICTS))?;
         narrator.print_line(&msg!("demo-regulation", title = regulation.unwrap_or_default()))?;
-        let (context, policy) = (cluster.load_context()?, receipts::read_policy_text(&cluster.policy_file())?);
+        let context = cluster.load_context()?;
+        let policy = receipts::read_policy_text(&cluster.policy_file())?;
         Ok(Self { stage, narrator, cluster, context, policy })
     }
 
@@ -124,8 +125,8 @@ impl<'a> Story<'a> {
     async fn show_hold_placement(&self, film: &Film) -> Result<(), Failure> {
         self.narrator.print_chapter_heading(&msg!("demo-step-hold"))?;
         let legal = self.connect_as(Role::Legal)?;
-        let (authority, reason) =
-            (self.render_message(&msg!("demo-hold-authority")), self.render_message(&msg!("demo-hold-reason")));
+        let authority = self.render_message(&msg!("demo-hold-authority"));
+        let reason = self.render_message(&msg!("demo-hold-reason"));
         let scope = request!(Scope { item_ids: vec![film.item] });
         legal.ask(request!(PlaceHoldRequest { hold_id: HOLD, authority, reason, scope })).await?;
         self.narrator.print_success(&msg!("demo-hold-placed", hold = HOLD, film = film.name))?;
@@ -162,7 +163,8 @@ impl<'a> Story<'a> {
             [(RECIPIENT_KIND, RecipientKind::Court.name()), (RECIPIENT, &court), ("letter_no", "9"), ("agent_id", "3")];
         let request = self.submit_request(Act::Transfer, film, &fields).await?;
         self.narrator.print_success(&msg!("demo-transfer-asked", film = film.name))?;
-        let (archivist, output) = (self.connect_as(Role::Archivist)?, self.narrator.output());
+        let archivist = self.connect_as(Role::Archivist)?;
+        let output = self.narrator.output();
         let order = PackageOrder::without_extras(request, self.stage.path("package"));
         let slip = retrieval_slip_fields(&self.render_message(&msg!("demo-receiver")), &court);
         let make =
@@ -247,7 +249,8 @@ impl<'a> Story<'a> {
             _ => return Err(not_proved_failure(&path)),
         };
         self.narrator.print_success(&msg!("demo-erased", film = film.name))?;
-        let (disks, nodes) = (verdict.disks_erased, verdict.replicas_clean);
+        let disks = verdict.disks_erased;
+        let nodes = verdict.replicas_clean;
         self.narrator.print_success(&msg!("demo-certificate-verified", disks, nodes))?;
         let shown = self.connect_as(Role::Legal)?.ask(request!(ShowItemRequest { item_id: film.item })).await;
         self.narrator.expect_and_print_refusal(
@@ -260,7 +263,8 @@ impl<'a> Story<'a> {
     async fn show_ledger_audit(&self, early: TreeHead) -> Result<(), Failure> {
         self.narrator.print_chapter_heading(&msg!("demo-step-ledger"))?;
         let auditor = self.connect_auditor()?;
-        let (mut records, mut refusals) = (0, 0);
+        let mut records = 0;
+        let mut refusals = 0;
         loop {
             let page = auditor.client.ask(ListRecordsRequest { from_seq: records, page_size: 500 }).await?.records;
             let Some(last) = page.last() else { break };
@@ -277,8 +281,9 @@ impl<'a> Story<'a> {
 
     /// Docks a card with a film of each numbered scene, and returns when the station has cleared it.
     async fn record_and_dock_films(&self, bay: u32, scenes: &[(u32, Subject)]) -> Result<Vec<Film>, Failure> {
-        let (station, system, mut files) =
-            (StationFolder::for_cluster(&self.cluster), clock::clock_and_random()?, Vec::new());
+        let station = StationFolder::for_cluster(&self.cluster);
+        let system = clock::clock_and_random()?;
+        let mut files = Vec::new();
         for &(number, subject) in scenes {
             // Each is a visit of its own, of the last hours.
             let start = system.clock.wall().plus_ms((i64::from(number) - 4) * 30 * MINUTE_MS);
@@ -309,7 +314,8 @@ impl<'a> Story<'a> {
         let receipt = found.and_then(|path| fs::read(path.ok_or(io::ErrorKind::NotFound)?));
         let receipt = receipt.map_err(Failure::file_error_mapper("read", &folder))?;
         let verify = receipts::build_receipt_verifier(CustodyRecordParser, Some(self.policy.clone()));
-        let (item, path) = (verify(&receipt).map_err(Failure::failed)?.item, self.stage.write_file(&name, bytes)?);
+        let item = verify(&receipt).map_err(Failure::failed)?.item;
+        let path = self.stage.write_file(&name, bytes)?;
         self.stage.write_file(receipts::receipt_path_for(&path), &receipt)?;
         self.narrator.register_item_name(item, &name);
         Ok(Film { name, path, item })
@@ -327,7 +333,8 @@ impl<'a> Story<'a> {
     async fn copy_out_and_compare(&self, film: &Film, folder: &str) -> Result<(), Failure> {
         let request = self.submit_request(Act::Copy, film, &[]).await?;
         self.connect_as(Role::Approver)?.approve_request(request).await?;
-        let (archivist, folder) = (self.connect_as(Role::Archivist)?, self.stage.path(folder));
+        let archivist = self.connect_as(Role::Archivist)?;
+        let folder = self.stage.path(folder);
         let slip = retrieval_slip_fields(Role::Legal.name(), create::UNIT);
         let copied = Box::pin(archivist.copy_out(request, &slip, DigestsToCompare::Both, &folder, |_| {})).await?;
         let [copy] = copied.items.as_slice() else {
@@ -370,7 +377,8 @@ impl<'a> Story<'a> {
 
     /// Has an approved batch erased and attested, and answers with its certificate.
     async fn execute_and_certify_disposal(&self, batch: BatchId) -> Result<Vec<u8>, Failure> {
-        let (custodian, watching) = (self.connect_as(Role::Custodian)?, [Role::Inspector, Role::UnitHead]);
+        let custodian = self.connect_as(Role::Custodian)?;
+        let watching = [Role::Inspector, Role::UnitHead];
         let supervisors = watching.map(|role| role.name().to_owned()).to_vec();
         custodian.sign_and_ask(request!(ExecuteDisposalRequest { disposal_id: batch, supervisors })).await?;
         // A signature before the end would be one more refusal in the ledger.

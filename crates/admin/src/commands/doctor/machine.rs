@@ -111,7 +111,8 @@ pub(crate) fn log_platform_faults() {
 }
 
 pub(super) async fn check_context(report: &mut Report, context: &Context) -> Result<(), Failure> {
-    let (now, mut count) = (clock::now()?, 0_u32);
+    let now = clock::now()?;
+    let mut count = 0_u32;
     for name in context.identity_names() {
         let files = context.identity(Some(name))?.1;
         let problem = match read_certificate_facts(files) {

@@ -44,7 +44,9 @@ pub(super) fn add(globals: &Globals, folder: &Path, file: &Path, from: Option<No
         // Formatted before an interruption, or taken out earlier.
         Ok(found) if found == marker(found.disk) => found.disk,
         Ok(found) if found == DiskMarker { node: found.node, ..marker(found.disk) } => {
-            let (disk, owner, node) = (found.disk, found.node, config.node);
+            let disk = found.disk;
+            let owner = found.node;
+            let node = config.node;
             if from != Some(owner) {
                 let message = msg!("disk-of-other-node", path = folder.display(), node = owner);
                 return Err(Failure::failed(message).or_hint(msg!("hint-transfer-disk", disk, node, owner)));
@@ -148,7 +150,8 @@ fn await_disk_closed(folder: &Path, patience: Duration) -> bool {
 
 /// The text without one of its `[[disk]]` tables. Comments stay.
 fn config_text_without_disk(text: &str, index: usize) -> String {
-    let (mut count, mut is_inside) = (0, false);
+    let mut count = 0;
+    let mut is_inside = false;
     let stays = |line: &&str| {
         let line = line.trim_start();
         if line.starts_with('[') {
@@ -164,7 +167,8 @@ fn config_text_without_disk(text: &str, index: usize) -> String {
 /// Makes the file say `wanted`, whole or not at all, with its owner and mode. It keeps its comments where `edit` comes to the same.
 fn rewrite_config(file: &Path, wanted: &RawConfig, edit: impl FnOnce(&str) -> String) -> io::Result<()> {
     let file = file.canonicalize()?;
-    let (edited, before) = (edit(&text_file::read_normalised_toml_text(&file)?), fs::metadata(&file)?);
+    let edited = edit(&text_file::read_normalised_toml_text(&file)?);
+    let before = fs::metadata(&file)?;
     let is_right = toml::from_str::<RawConfig>(&edited).is_ok_and(|found| found == *wanted);
     let folder = file.parent().unwrap_or_else(|| Path::new("/"));
     let mut draft = tempfile::NamedTempFile::new_in(folder)?;

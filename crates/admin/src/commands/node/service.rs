@@ -54,7 +54,8 @@ pub(crate) async fn await_in_service(home: &NodeHome, output: Output) -> Result<
     let node = load_as_dev_node(home)?;
     let path = home.path().canonicalize().map_err(Failure::file_error_mapper("open", home.path()))?;
     let folder = NodeFolder { path, node: &node };
-    let (mut told, started) = (String::new(), Instant::now());
+    let mut told = String::new();
+    let started = Instant::now();
     loop {
         match fetch_metrics_page(address, "/health/ready") {
             Some((true, _)) => return Ok(()),

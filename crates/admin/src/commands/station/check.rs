@@ -39,8 +39,8 @@ pub(super) fn preview_card_ingest(card: &Path, config: Option<PathBuf>, output: 
             msg!("station-models-tried", models = Joint::Comma.join(models.iter().map(|model| model.name.as_str())));
         return Err(Failure::failed(Joint::Semicolon.join([cause, tried])).or_hint(remedy));
     }
-    let (mut files, mut unread) =
-        (Vec::new(), plan.unread.into_iter().map(|(_, why)| Failure::failed(why)).collect::<Vec<_>>());
+    let mut files = Vec::new();
+    let mut unread = plan.unread.into_iter().map(|(_, why)| Failure::failed(why)).collect::<Vec<_>>();
     for file in &plan.files {
         match Taken::from_planned_file(file) {
             Ok(taken) => files.push(taken),
@@ -96,7 +96,8 @@ impl<'a> Taken<'a> {
     }
 
     fn json_fields(&self) -> Fields {
-        let (it, PlannedFile { found, number, is_clearable, .. }) = (self, self.planned);
+        let it = self;
+        let PlannedFile { found, number, is_clearable, .. } = self.planned;
         fields![it;
             file: found.within, size_bytes, device: number, media_type, companion: found.is_companion, recorded_start,
             start_source, recorded_end, clearable: is_clearable, findings,

@@ -56,8 +56,8 @@ impl Setup {
                 .and_then(|_| std::path::absolute(folder))
                 .map_err(Failure::file_error_mapper("read", folder))?;
             if config.folders.iter().all(|known| known.path != folder) {
-                let (name, folder) =
-                    (unused_bay_name(&config, "folder-"), quote_toml_string(&folder.to_string_lossy()));
+                let name = unused_bay_name(&config, "folder-");
+                let folder = quote_toml_string(&folder.to_string_lossy());
                 text += &format!("\n[[folder]]\nname = \"{name}\"\npath = {folder}\n");
                 config = Config::parse(&text, path)?;
             }
@@ -91,7 +91,8 @@ impl Setup {
 /// The port at which a device appears next, unless it is that of another bay.
 fn await_plugged_port(config: &Config, bay: &str, output: Output) -> Result<String, Failure> {
     let ports = || usb::plugged_devices().into_iter().map(|device| (device.port, device.id)).collect::<BTreeSet<_>>();
-    let (mut before, began) = (ports(), Instant::now());
+    let mut before = ports();
+    let began = Instant::now();
     output.warn(msg!("station-setup-plug", bay));
     while began.elapsed() < PLUG_TIMEOUT {
         std::thread::sleep(POLL_INTERVAL);

@@ -120,8 +120,9 @@ pub(super) fn print_overdue_duties(
         &overdue,
         &columns,
         |Overdue { unit, person, activity, what, item, due }| {
-            let (person, activity, due) =
-                (shown::none_if_empty(person), shown::none_if_empty(activity), due.as_ref().map(json::message_to_json));
+            let person = shown::none_if_empty(person);
+            let activity = shown::none_if_empty(activity);
+            let due = due.as_ref().map(json::message_to_json);
             json!({ "unit": unit, "person": person, "activity": activity, "what": what, "item": item, "due": due })
         },
     )

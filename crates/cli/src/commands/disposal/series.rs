@@ -20,8 +20,9 @@ pub(super) async fn write_item_list(globals: &Globals, client: &Client, id: Batc
     let shown = client.ask(ShowDisposalRequest { disposal_id: id.to_string() }).await?;
     let whole = shown.disposal.unwrap_or_default();
     let batches = if shown.batches.is_empty() { std::slice::from_ref(&whole) } else { &shown.batches };
-    let (bar, mut text, mut digest) =
-        (globals.output().new_count_progress_bar("batches", batches.len() as u64), String::new(), None);
+    let bar = globals.output().new_count_progress_bar("batches", batches.len() as u64);
+    let mut text = String::new();
+    let mut digest = None;
     for batch in bar.wrap_iter(batches.iter()) {
         let listed = client.ask(ShowDisposalRequest { disposal_id: batch.disposal_id.clone() }).await?.items;
         let items = listed
@@ -56,7 +57,8 @@ pub(super) async fn write_certificates(
     folder: &Path,
 ) -> Result<(), Failure> {
     let batches: Vec<_> = batches.iter().filter(|batch| batch.state() != DisposalState::Withdrawn).collect();
-    let (bar, mut paths) = (globals.output().new_count_progress_bar("batches", batches.len() as u64), Vec::new());
+    let bar = globals.output().new_count_progress_bar("batches", batches.len() as u64);
+    let mut paths = Vec::new();
     for batch in bar.wrap_iter(batches.into_iter()) {
         let name: BatchId = convert::parse_text("disposal_id", &batch.disposal_id)?;
         let path = folder.join(format!("{name}.certificate"));

@@ -33,7 +33,8 @@ pub(super) async fn require_accepted(
     mut answer: reqwest::Response,
     success_code: Option<i64>,
 ) -> Result<(), Message> {
-    let (status, mut body) = (answer.status(), Vec::new());
+    let status = answer.status();
+    let mut body = Vec::new();
     if !status.is_success() {
         return Err(Message::text(format!("HTTP {}", status.as_u16())));
     }
@@ -89,7 +90,8 @@ fn classify_response_body(body: &str, success_code: Option<i64>) -> Verdict {
     let codes = named(&["code", "statuscode"]).filter_map(|code| judge(code, Verdict::Unclear));
     let is_code = |status: &&Value| success_code.is_some() || status.is_number();
     let of_status = || named(&["status"]).filter(is_code).find_map(|code| judge(code, Verdict::Unclear));
-    let (flag, of_codes) = (named(&["success", "ok"]).find_map(Value::as_bool), errors.chain(codes).max());
+    let flag = named(&["success", "ok"]).find_map(Value::as_bool);
+    let of_codes = errors.chain(codes).max();
     match (flag, of_codes.or_else(of_status), success_code) {
         (Some(false), ..) => Verdict::Failed,
         (Some(true), Some(Verdict::Refused), None) => Verdict::Unclear,

@@ -59,7 +59,8 @@ impl Feed<'_> {
         }
         sleep(if self.is_caught_up { POLL_PERIOD } else { Duration::ZERO }).await;
         loop {
-            let (from_now, after) = (self.place.from_now && self.after.is_empty(), self.after.clone());
+            let from_now = self.place.from_now && self.after.is_empty();
+            let after = self.after.clone();
             match client.ask(ListEventsRequest { from_now, after, page_size: 0, audit: self.audit }).await {
                 Err(error) if error.is_outage() && !self.place.once => {
                     output.warn(Failure::from(error).render(output.lang).trim_end());

@@ -44,7 +44,8 @@ impl Forward {
         if self.trusted.has_ca_or_fingerprint() && self.to.scheme() == "http" {
             return Err(Failure::usage(msg!("webhook-trust-without-tls")));
         }
-        let (key, trust) = (self.read_hmac_key()?, self.trusted.load_trust()?);
+        let key = self.read_hmac_key()?;
+        let trust = self.trusted.load_trust()?;
         let mut feed = self.place.lock_cursor_and_open_feed(false)?;
         let unbuilt = |error: &dyn std::fmt::Display| Failure::failed(Message::english_prose(error));
         let http = web::client_builder_for_url(&self.to).await.map_err(|error| unbuilt(&error))?;
@@ -72,7 +73,8 @@ impl Forward {
         key: &hmac::Key,
         event: &Event,
     ) -> Result<(), Message> {
-        let (body, seconds) = (json::message_to_json(event).to_string(), strongroom_terminal::clock::now().0 / 1000);
+        let body = json::message_to_json(event).to_string();
+        let seconds = strongroom_terminal::clock::now().0 / 1000;
         let request = http
             .post(self.to.clone())
             .header("content-type", "application/json")

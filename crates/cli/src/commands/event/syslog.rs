@@ -67,7 +67,8 @@ impl Syslog {
         if !self.trusted.has_ca_or_fingerprint() {
             return Err(Failure::usage(msg!("syslog-trust-missing")));
         }
-        let (trust, own) = (self.trusted.load_trust()?, self.certificate.as_ref().zip(self.key.as_ref()));
+        let trust = self.trusted.load_trust()?;
+        let own = self.certificate.as_ref().zip(self.key.as_ref());
         let own = own.map(|(certificate, key)| CertificateFiles::open(certificate, key));
         let own = own.transpose().map_err(ClientError::from)?;
         if let Some(own) = &own {
@@ -134,7 +135,9 @@ fn render_syslog_message(cluster: ClusterId, event: &Event) -> String {
     let priority = if record.was_carried_out() { PRIORITY_DONE } else { PRIORITY_REFUSED };
     let mut all: Vec<_> = record.facts.into_iter().collect();
     all.sort_by_key(|(_, text)| text.len());
-    let (mut facts, mut left_out, mut bytes) = (Map::new(), Vec::new(), 0);
+    let mut facts = Map::new();
+    let mut left_out = Vec::new();
+    let mut bytes = 0;
     for (name, text) in all {
         let size = name.len() + escaped_json_line(&json!(text)).len() + 4;
         if !is_forwarded_fact(&name) || bytes + size > FACTS_BYTES_MAX {

@@ -34,7 +34,8 @@ pub(super) fn progress_bar_title(output: Output, files: &[FoundFile]) -> String 
 /// Reports the files that are not ingested, and why.
 pub(super) fn report_skipped(output: Output, skipped: &BTreeMap<SkipReason, Vec<PathBuf>>) {
     for (why, paths) in skipped {
-        let (what, names) = (why.describe(), !matches!(why, SkipReason::Ours | SkipReason::Proof));
+        let what = why.describe();
+        let names = !matches!(why, SkipReason::Ours | SkipReason::Proof);
         let names = if names { paths.iter().map(|path| file_name::display_path(path)).collect() } else { Vec::new() };
         let names = if names.is_empty() {
             String::new()
@@ -58,7 +59,8 @@ pub(super) fn print_outcomes(output: Output, asked: &Ingest, outcomes: &[Outcome
     let items = || outcomes.iter().filter_map(|outcome| Some((outcome, outcome.ended.as_ref().ok()?)));
     if outcomes.len() > 1 {
         let before = items().filter(|(_, item)| item.already_ingested).count();
-        let (ingested, failed) = (rows.len() - before, outcomes.len() - rows.len());
+        let ingested = rows.len() - before;
+        let failed = outcomes.len() - rows.len();
         output.warn(msg!("ingest-outcome-counts", ingested, already_ingested = before, failed));
     }
     let mut notes: BTreeMap<String, Vec<String>> = BTreeMap::new();

@@ -41,7 +41,8 @@ pub(crate) struct Correct {
 
 impl Correct {
     pub(super) async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
-        let (mut end, mut blanks) = (self.recorded_end, self.unchecked.then(Blanks::default));
+        let mut end = self.recorded_end;
+        let mut blanks = self.unchecked.then(Blanks::default);
         let output = globals.output();
         if let Some(file) = &self.check {
             let item = client.ask(ShowItemRequest { item_id: self.item.into() }).await?.item.unwrap_or_default();

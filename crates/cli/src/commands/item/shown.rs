@@ -42,7 +42,9 @@ fn restriction_reason_cell(restriction: &Restriction) -> Cell {
 /// A catalogue entry.
 pub(super) fn show_item(globals: &Globals, item: &Item, names: &ItemNames) -> Result<(), Failure> {
     let loss = item.loss.as_ref().map(|loss| {
-        let (lost, size, record) = (loss.lost_bytes, loss.size_bytes, loss.record_seq);
+        let lost = loss.lost_bytes;
+        let size = loss.size_bytes;
+        let record = loss.record_seq;
         match loss.signatures.last().filter(|_| loss.written_off) {
             Some(signed) => msg!("item-loss-written-off", lost, size, record = signed.record_seq),
             None => msg!("item-loss-open", lost, size, record),

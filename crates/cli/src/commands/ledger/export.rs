@@ -127,7 +127,9 @@ pub(super) async fn export_records(globals: &Globals, auditor: &Auditor, to: &Pa
 /// Exports the rows that decide retention.
 pub(super) async fn export_retention_rows(globals: &Globals, auditor: &Auditor, to: &Path) -> Result<(), Failure> {
     let mut lines = Lines::create(to)?;
-    let (mut after, mut count, mut size) = (Bytes::new(), 0_u64, 0);
+    let mut after = Bytes::new();
+    let mut count = 0_u64;
+    let mut size = 0;
     loop {
         let page = auditor.client.ask(ListRetainedRequest { after: after.clone(), page_size: PAGE }).await?;
         if page.ledger_size < size {

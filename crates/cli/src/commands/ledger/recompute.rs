@@ -56,8 +56,8 @@ struct Found {
 impl Recompute {
     pub(super) fn run(self, globals: &Globals) -> Result<(), Failure> {
         let policy = proofs::load_policy(globals, self.policy.as_deref())?;
-        let (output, found) =
-            (globals.output(), replay_and_compare(&self.records, self.rows.as_deref(), policy.as_deref()));
+        let output = globals.output();
+        let found = replay_and_compare(&self.records, self.rows.as_deref(), policy.as_deref());
         let found = proofs::print_json_if_invalid(output, &self.records.display().to_string(), found)?;
         output.print_json_or_text(&proofs::add_verdict_to_json(findings_json(&found), &found.unexplained), |page| {
             let trust = output.lang.in_brackets(output.lang.render(&Message::term(found.trust)));
@@ -265,7 +265,8 @@ impl<'a> Audit<'a> {
                 Failure::from_operation_and_cause(msg!("recompute-rows-unreadable"), with_causes!(error))
             })
         };
-        let (after, last) = (bytes(&page.after)?, page.last.as_deref().map(bytes).transpose()?);
+        let after = bytes(&page.after)?;
+        let last = page.last.as_deref().map(bytes).transpose()?;
         let rows = page.rows.iter().map(|(key, value)| Ok((bytes(key)?, bytes(value)?)));
         let rows = rows.collect::<Result<Vec<_>, Failure>>()?;
         if self.difference.is_none()

@@ -46,8 +46,12 @@ pub(super) async fn compare_proofs_with_cluster(
         Some(path) => receipts::read_policy_text(path)?,
         None => fetch_verified_policy_history(client).await?,
     };
-    let (output, files) = (globals.output(), list_files_recursively(paths)?);
-    let (mut certificates, mut unknown, mut known, mut failed) = (Vec::new(), Vec::new(), 0_usize, 0_usize);
+    let output = globals.output();
+    let files = list_files_recursively(paths)?;
+    let mut certificates = Vec::new();
+    let mut unknown = Vec::new();
+    let mut known = 0_usize;
+    let mut failed = 0_usize;
     let bar = output.new_count_progress_bar("files", files.len() as u64);
     for file in &files {
         match verify_certificate(globals, file, &policy, client.cluster()) {

@@ -122,8 +122,10 @@ impl Run<'_> {
     /// The browser may be on another machine, so the person carries both addresses.
     async fn sign_on(&self, prompt: Prompt) -> Result<SignOn, Failure> {
         let random = || hex::encode(rand::random::<[u8; 32]>());
-        let (state, nonce) = (format!("{}{}", openid::TEST_STATE, random()), random());
-        let (flow, claim) = (ProviderClient { verifier: rand::random(), ..self.flow }, &self.terms.claim);
+        let state = format!("{}{}", openid::TEST_STATE, random());
+        let nonce = random();
+        let flow = ProviderClient { verifier: rand::random(), ..self.flow };
+        let claim = &self.terms.claim;
         let question = SignOnRequest { state: &state, nonce: &nonce, claim, idle_minutes: self.idle_minutes, prompt };
         let address = flow.authorization_url(question).map_err(failure_from_refusal)?;
         self.globals.output().print_page_to_stderr(|page| {
@@ -162,7 +164,8 @@ impl Run<'_> {
     }
 
     async fn add_claims_to_report(&self, SignOn { claims, tokens, .. }: &SignOn, report: &mut Report) {
-        let (provider, claim) = (self.flow.provider, self.terms.claim.as_str());
+        let provider = self.flow.provider;
+        let claim = self.terms.claim.as_str();
         report.add_claims("id_token", claims);
         match claims.fetch_user_info(provider, &self.keys, tokens.access_token()).await {
             Ok(told) => report.add_claims("userinfo", &told),
@@ -192,7 +195,8 @@ impl Report {
 
     fn print(&self, globals: &Globals) -> Result<(), Failure> {
         let english = |messages: &[Message]| messages.iter().map(Message::render_english).collect::<Vec<_>>();
-        let (problems, notes) = (english(&self.problems), english(&self.notes));
+        let problems = english(&self.problems);
+        let notes = english(&self.notes);
         let json = json!({ "claims": self.claims, "account": self.account, "problems": problems, "notes": notes });
         globals.output().print_json_or_text(&json, |page| {
             let columns =

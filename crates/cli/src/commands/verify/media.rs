@@ -19,7 +19,8 @@ pub(super) fn count_unknown_fates(closed: &[ClosedMedium]) -> usize {
 
 pub(super) fn print_fates(page: &mut Page, closed: &[ClosedMedium]) {
     for one in closed {
-        let (medium, people) = (describe_medium(one), one.decided_by.as_deref().unwrap_or_default());
+        let medium = describe_medium(one);
+        let people = one.decided_by.as_deref().unwrap_or_default();
         page.write_message(match one.fate {
             MediumFate::Unknown => msg!("verify-medium-unknown", medium),
             MediumFate::Wiped => msg!("verify-medium-wiped", medium, people),

@@ -13,7 +13,8 @@ use crate::proofs;
 pub(super) fn print_report(page: &mut Page, output: Output, report: &Report) {
     let facts = &report.facts;
     for (path, seal) in &report.items {
-        let (path, time) = (escape_to_one_line(path), Cell::Time(seal.sealed_at).render(output.lang));
+        let path = escape_to_one_line(path);
+        let time = Cell::Time(seal.sealed_at).render(output.lang);
         let sealed = match seal.derived {
             Some(_) => msg!("verify-derived-item-sealed", path, time),
             None => msg!("verify-original-sealed", path, time),

@@ -6,12 +6,13 @@ use super::*;
 
 /// Ingests twenty files, of which the cluster refuses one and another has a foreign receipt beside it.
 async fn ingest_twenty_files(running: &Running, batches: Arc<Batches>) {
-    let (client, folder) = (running.client(), running.folder.path());
+    let client = running.client();
+    let folder = running.folder.path();
     let options = IngestOptions { batches: Some(Arc::clone(&batches)), ..fresh_ingest_options(running) };
     fs::write(folder.join("13.receipt"), "foreign").expect("writes");
     let one = async |number: usize| {
-        let (path, text) =
-            (folder.join(number.to_string()), if number == 12 { "refused".to_owned() } else { number.to_string() });
+        let path = folder.join(number.to_string());
+        let text = if number == 12 { "refused".to_owned() } else { number.to_string() };
         fs::write(&path, &text).expect("writes");
         let _room = batches.wait_for_room(text.len() as u64).await;
         match Box::pin(ingest(&client, &path, &options)).await {

@@ -80,9 +80,12 @@ pub(super) async fn enter_document_times(v: &PageRequest) -> Answer {
             ""
         }))
         .show_until_filled(v)?;
-    let (start_unix_ms, end_unix_ms) = (Some(v.parse_instant("start")?), Some(v.parse_instant("end")?));
+    let start_unix_ms = Some(v.parse_instant("start")?);
+    let end_unix_ms = Some(v.parse_instant("end")?);
     let document = Some(Document { name: v.param_line("name"), start_unix_ms, end_unix_ms });
-    let (activity_id, field, reason) = (v.param_line("id"), "document".to_owned(), v.param_line("reason"));
+    let activity_id = v.param_line("id");
+    let field = "document".to_owned();
+    let reason = v.param_line("reason");
     v.call_and_redirect(
         CorrectActivityRequest { activity_id, field, document, reason, ..Default::default() },
         &activity_page_address(v),
@@ -137,7 +140,8 @@ pub(super) async fn correct_activity(v: &PageRequest) -> Answer {
 }
 
 pub(super) fn activity_fields(v: &PageRequest, one: &Activity) -> Vec<Field> {
-    let (label, kinds) = (v.translate("ui-kind"), v.agency_code_choices(Of::Activity));
+    let label = v.translate("ui-kind");
+    let kinds = v.agency_code_choices(Of::Activity);
     let is_listed = kinds.iter().any(|(code, _)| one.kind.is_empty() || *code == one.kind);
     let nobody = ["无特定相对人", "身份不明", "拒不提供"].map(|words| (words.to_owned(), String::new())).into();
     let officers: Vec<_> =
@@ -189,8 +193,10 @@ pub(super) async fn record_time_of_event(v: &PageRequest) -> Answer {
         }))
         .with_field(Field::reason_text_area(v).optional().with_hint(v.translate("activity-moment-again-help")))
         .show_until_filled(v)?;
-    let (moment, at_unix_ms, delay, reason) =
-        (v.param_line("moment"), v.parse_instant("at")?, v.param_line("delay"), v.param_line("reason"));
+    let moment = v.param_line("moment");
+    let at_unix_ms = v.parse_instant("at")?;
+    let delay = v.param_line("delay");
+    let reason = v.param_line("reason");
     let request = request!(SetMomentRequest { activity_id: v.param_line("id"), moment, at_unix_ms, delay, reason });
     v.call_and_redirect(request, &activity_page_address(v)).await
 }

@@ -171,8 +171,9 @@ pub(super) async fn file_statement(v: &PageRequest) -> Answer {
     let (one, report) = fetch_activity(v).await?;
     let papers = paper_fields(v, &one, None).await?;
     activity_form(v, &one, v.translate("activity-file-statement-title")).with_fields(papers).show_until_filled(v)?;
-    let (number, item_id, reported_to) =
-        (v.parse_param::<u64>("record")?, v.parse_item_id("paper")?, v.param_line("reported_to"));
+    let number = v.parse_param::<u64>("record")?;
+    let item_id = v.parse_item_id("paper")?;
+    let reported_to = v.param_line("reported_to");
     let exemption = report.exemptions.iter().any(|one| one.record_seq == number);
     let request =
         request!(FileStatementRequest { activity_id: v.param_line("id"), exemption, number, item_id, reported_to });

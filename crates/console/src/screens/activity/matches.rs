@@ -61,7 +61,8 @@ fn uncertain_match_row(v: &PageRequest, alike: &[Doubt]) -> Vec<Markup> {
 }
 
 pub(super) async fn assign_items_to_activity_or_none(v: &PageRequest) -> Answer {
-    let (item_ids, activity) = (v.parse_item_ids()?, v.param("activity"));
+    let item_ids = v.parse_item_ids()?;
+    let activity = v.param("activity");
     let title = if activity.is_empty() {
         v.translate("activity-belongs-to-none")
     } else {

@@ -71,7 +71,8 @@ fn answer_buttons(v: &PageRequest, one: &Notice) -> Markup {
 }
 
 pub(super) async fn acknowledge(v: &PageRequest) -> Answer {
-    let (unit_id, number) = (v.param_line("unit"), v.parse_param::<u64>("number")?);
+    let unit_id = v.param_line("unit");
+    let number = v.parse_param::<u64>("number")?;
     let open = v
         .call_cluster(ListNoticesRequest { unit_id: unit_id.clone(), unseen_only: true, ..Default::default() })
         .await?

@@ -104,14 +104,16 @@ pub(super) async fn disown_recordings(v: &PageRequest) -> Answer {
         .with_field(Field::text_area("reason", v.translate("activity-disown-reason-help")))
         .show_until_filled(v)?;
     for item in items {
-        let (name, value) = (DISOWNED.to_owned(), v.param_line("reason"));
+        let name = DISOWNED.to_owned();
+        let value = v.param_line("reason");
         v.call_cluster(LabelItemRequest { item_id: item.item_id, name, value, ..Default::default() }).await?;
     }
     v.redirect_with_done_notice(LIST)
 }
 
 fn visit_row(v: &PageRequest, visit: &ProposedVisit) -> Vec<Markup> {
-    let (start, is_new) = (visit.start_unix_ms, visit.activity_id.is_empty());
+    let start = visit.start_unix_ms;
+    let is_new = visit.activity_id.is_empty();
     let items: Vec<_> = (0..visit.item_ids.len()).collect();
     let count = html! {
         (t!(v, "activity-count", count = items.len())) " "
@@ -131,7 +133,8 @@ fn visit_row(v: &PageRequest, visit: &ProposedVisit) -> Vec<Markup> {
 /// It makes several calls. Each is left out where it was made, so a form that broke off can be sent again.
 pub(super) async fn confirm_visit(v: &PageRequest) -> Answer {
     let title = v.translate("activity-confirm-and-label");
-    let (items, known) = (pick::require_picked_items(v, title).await?, fetch_activity_named_in_form(v).await?);
+    let items = pick::require_picked_items(v, title).await?;
+    let known = fetch_activity_named_in_form(v).await?;
     let listed = v.call_cluster(ListVisitsRequest {}).await?;
     cache_corrected_starts(v, &listed.visits, &items);
     let form = Form::new(title, LIST).with_introduction(recordings_table(v, &listed.visits, &items));
@@ -149,7 +152,8 @@ pub(super) async fn confirm_visit(v: &PageRequest) -> Answer {
         .show_until_filled(v)?;
 
     // Which calls are left differs from one sending to the next, so their keys do not go by their order.
-    let (base, activity_id) = (v.next_idempotency_key(), v.param_line("activity"));
+    let base = v.next_idempotency_key();
+    let activity_id = v.param_line("activity");
     let key = |call: &str| format!("{base}-{call}");
     let ended_ms = needs_end.then(|| v.parse_instant("ended_at")).transpose()?;
     let activity = match known {
@@ -170,7 +174,8 @@ pub(super) async fn confirm_visit(v: &PageRequest) -> Answer {
         }
     };
     if let Some(at_unix_ms) = ended_ms {
-        let (idempotency_key, moment) = (key("end"), "activity_ended".to_owned());
+        let idempotency_key = key("end");
+        let moment = "activity_ended".to_owned();
         v.call_cluster(request!(SetMomentRequest {
             idempotency_key,
             activity_id: activity_id.clone(),
@@ -182,7 +187,8 @@ pub(super) async fn confirm_visit(v: &PageRequest) -> Answer {
     for (index, item) in items.iter().enumerate() {
         add_missing_labels(v, item, &activity, &key(&index.to_string())).await?;
         if !item.activity_ids.contains(&activity_id) {
-            let (idempotency_key, item_id) = (key(&index.to_string()), item.item_id.clone());
+            let idempotency_key = key(&index.to_string());
+            let item_id = item.item_id.clone();
             v.call_cluster(request!(AttachItemRequest { idempotency_key, activity_id: activity_id.clone(), item_id }))
                 .await?;
         }

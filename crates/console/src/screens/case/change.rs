@@ -18,7 +18,8 @@ use crate::sign::Signing;
 use crate::{pick, url};
 
 pub(super) async fn open_case(v: &PageRequest) -> Answer {
-    let (title, items) = (v.translate("case-open-case"), v.fetch_items_for_cards(&v.parse_item_ids()?).await);
+    let title = v.translate("case-open-case");
+    let items = v.fetch_items_for_cards(&v.parse_item_ids()?).await;
     let unit = match items.first().filter(|_| v.me.unit.is_empty()) {
         Some(item) => {
             Field::dropdown("unit", v.translate("ui-unit"), v.unit_choices()).with_initial_value(&item.unit_id)
@@ -127,8 +128,9 @@ pub(super) async fn archive_case(v: &PageRequest) -> Answer {
         .with_fields(super::term_fields(v))
         .with_button_label(v.translate("ui-go-on-to-sign"))
         .show_until_filled(v)?;
-    let (date_unix_ms, term_months, permanent) =
-        (v.parse_instant("date")?, super::parse_term_months(v)?, v.has_param("permanent"));
+    let date_unix_ms = v.parse_instant("date")?;
+    let term_months = super::parse_term_months(v)?;
+    let permanent = v.has_param("permanent");
     let request = request!(ArchiveCaseRequest { case_id: v.param_line("id"), date_unix_ms, term_months, permanent });
     Signing::new(title, case_page_address(v)).with_effect_preview(&request).submit_and_redirect(v, request).await
 }
@@ -168,7 +170,9 @@ pub(super) async fn offer_transfer(v: &PageRequest) -> Answer {
         .with_field(Field::text("document", v.translate("case-number-of-letter")).optional())
         .with_field(Field::reason_text_area(v))
         .show_until_filled(v)?;
-    let (to_unit_id, reason, document) = (v.param_line("unit"), v.param_line("reason"), v.param_line("document"));
+    let to_unit_id = v.param_line("unit");
+    let reason = v.param_line("reason");
+    let document = v.param_line("document");
     let request = OfferCaseRequest { case_id: v.param_line("id"), to_unit_id, reason, document, ..Default::default() };
     effect::confirm_effect_and_submit(v, v.translate("case-offer-to-another-unit"), request, &case_page_address(v))
         .await
@@ -188,7 +192,9 @@ pub(super) async fn decline_or_withdraw_transfer(v: &PageRequest) -> Answer {
         .with_introduction(html! { b { (v.param("id")) } })
         .with_field(Field::reason_text_area(v))
         .show_until_filled(v)?;
-    let (case_id, offer_record_seq, reason) = (v.param_line("id"), v.parse_param("offer")?, v.param_line("reason"));
+    let case_id = v.param_line("id");
+    let offer_record_seq = v.parse_param("offer")?;
+    let reason = v.param_line("reason");
     let request = AnswerCaseRequest { case_id, offer_record_seq, declined: true, reason, ..Default::default() };
     v.call_and_redirect(request, "/cases").await
 }

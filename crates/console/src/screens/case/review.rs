@@ -22,10 +22,8 @@ const PAGE_ITEMS: usize = 20;
 const LABELS: [&str; 5] = ["category", "record_item", "review.complete", "review.standard", "review.remark"];
 
 pub(super) async fn edit_review_labels(v: &PageRequest) -> Answer {
-    let (ids, page) = (
-        player::fetch_case_item_ids(v, v.param("id")).await?,
-        v.parse_optional_param::<u16>("part")?.map_or(0, usize::from),
-    );
+    let ids = player::fetch_case_item_ids(v, v.param("id")).await?;
+    let page = v.parse_optional_param::<u16>("part")?.map_or(0, usize::from);
     let case = v.call_cluster(ShowCaseRequest { case_id: v.param_line("id") }).await?.case.unwrap_or_default();
     let label = |name: &str| {
         if name.starts_with(VERDICT) {
@@ -89,7 +87,8 @@ pub(super) async fn edit_review_labels(v: &PageRequest) -> Answer {
         // Only what was changed on the page, so that a colleague's newer words stay.
         let id = input(&item.item_id, name);
         if v.param(&id) != v.param(&format!("{id}.before")) {
-            let (item_id, name) = (item.item_id.clone(), label(name));
+            let item_id = item.item_id.clone();
+            let name = label(name);
             v.call_cluster(LabelItemRequest { item_id, name, value: v.param_line(&id), ..Default::default() }).await?;
         }
     }

@@ -65,8 +65,10 @@ pub(super) async fn hand_over(v: &PageRequest) -> Answer {
         .await?
         .with_fields([files_left_field(v), recorded_content_field(v)])
         .show_until_filled(v)?;
-    let (to, accessories, content, un_ingested) =
-        (v.param_line("to"), v.param_line("accessories"), v.param_line("content"), v.parse_optional_param("left")?);
+    let to = v.param_line("to");
+    let accessories = v.param_line("accessories");
+    let content = v.param_line("content");
+    let un_ingested = v.parse_optional_param("left")?;
     let request = HandOverDeviceRequest {
         device_id: v.param_line("id"),
         to,
@@ -84,8 +86,9 @@ pub(super) async fn return_device(v: &PageRequest) -> Answer {
         .with_introduction(t!(v, "device-return-help", custodian = v.role_display_name("custodian")))
         .with_fields([accessories_field(v, &accessories_at_hand(&one)), files_left_field(v), recorded_content_field(v)])
         .show_until_filled(v)?;
-    let (accessories, content, un_ingested) =
-        (v.param_line("accessories"), v.param_line("content"), v.parse_optional_param("left")?);
+    let accessories = v.param_line("accessories");
+    let content = v.param_line("content");
+    let un_ingested = v.parse_optional_param("left")?;
     let request =
         ReturnDeviceRequest { device_id: v.param_line("id"), accessories, content, un_ingested, ..Default::default() };
     v.call_and_redirect(request, &device_page_address(v)).await
@@ -115,8 +118,9 @@ pub(super) async fn report_fault(v: &PageRequest) -> Answer {
         .with_field(pick::time_field_preset_to_now(v, "at", v.translate("device-found-at")))
         .with_field(Field::text_with_suggestions("reported_to", v.translate("ui-reported-to"), people))
         .show_until_filled(v)?;
-    let (found_unix_ms, fault, reported_to) =
-        (v.parse_instant("at")?, v.param_line("fault"), v.param_line("reported_to"));
+    let found_unix_ms = v.parse_instant("at")?;
+    let fault = v.param_line("fault");
+    let reported_to = v.param_line("reported_to");
     let request = request!(ReportFaultRequest { device_id: v.param_line("id"), found_unix_ms, fault, reported_to });
     v.call_and_redirect(request, &device_page_address(v)).await
 }
@@ -135,8 +139,9 @@ pub(super) async fn send_to_repair(v: &PageRequest) -> Answer {
         .with_field(files_left_field(v))
         .with_field(Field::text_area("explanation", v.translate("device-not-ingested-reason")).optional())
         .show_until_filled(v)?;
-    let (repairer, un_ingested, explanation) =
-        (v.param_line("repairer"), v.parse_optional_param("left")?, v.param_line("explanation"));
+    let repairer = v.param_line("repairer");
+    let un_ingested = v.parse_optional_param("left")?;
+    let explanation = v.param_line("explanation");
     let request =
         SendToRepairRequest { device_id: v.param_line("id"), repairer, un_ingested, explanation, ..Default::default() };
     v.call_and_redirect(request, &device_page_address(v)).await
@@ -166,8 +171,10 @@ pub(super) async fn seal_as_secret(v: &PageRequest) -> Answer {
         .with_field(Field::text("activity", v.translate("device-number-of-activity")).optional())
         .with_field(Field::reason_text_area(v))
         .show_until_filled(v)?;
-    let (envelope, found_by, reason, activity_id) =
-        (v.param_line("envelope"), v.param_line("found_by"), v.param_line("reason"), v.param_line("activity"));
+    let envelope = v.param_line("envelope");
+    let found_by = v.param_line("found_by");
+    let reason = v.param_line("reason");
+    let activity_id = v.param_line("activity");
     let request =
         request!(SealDeviceRequest { device_id: v.param_line("id"), envelope, found_by, reason, activity_id });
     v.call_and_redirect(request, &device_page_address(v)).await
@@ -243,8 +250,9 @@ pub(super) async fn move_to_other_unit(v: &PageRequest) -> Answer {
         )
         .with_field(Field::reason_text_area(v))
         .show_until_filled(v)?;
-    let (to_unit_id, reason, since_unix_ms) =
-        (v.param_line("unit"), v.param_line("reason"), pick::parse_optional_instant(v, "since")?);
+    let to_unit_id = v.param_line("unit");
+    let reason = v.param_line("reason");
+    let since_unix_ms = pick::parse_optional_instant(v, "since")?;
     let request =
         MoveDeviceRequest { device_id: v.param_line("id"), to_unit_id, reason, since_unix_ms, ..Default::default() };
     // The custodian of the old unit can no longer open the device's page.
@@ -267,7 +275,9 @@ pub(super) async fn correct_register_entry(v: &PageRequest) -> Answer {
         .with_field(Field::text("value", v.translate("device-what-is-right")))
         .with_field(Field::reason_text_area(v))
         .show_until_filled(v)?;
-    let (field, value, reason) = (v.param_line("field"), v.param_line("value"), v.param_line("reason"));
+    let field = v.param_line("field");
+    let value = v.param_line("value");
+    let reason = v.param_line("reason");
     let request =
         CorrectEntryRequest { device_id: v.param_line("id"), entry, field, value, reason, ..Default::default() };
     v.call_and_redirect(request, &device_page_address(v)).await

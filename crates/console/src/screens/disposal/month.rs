@@ -36,7 +36,8 @@ pub(super) async fn propose(v: &PageRequest) -> Answer {
     require_basis_form(v, form.with_field(pick::unit_field(v)).with_field(month))?;
     let from = format!("{}-01", v.param("month").trim()).parse::<UnixMillis>();
     let from = from.map_err(|_| v.invalid_input_error(v.translate("ui-month-unreadable")))?;
-    let (from_unix_ms, to_unix_ms) = (Some(from.0), Some(from.plus_months_rounded_up(1).0));
+    let from_unix_ms = Some(from.0);
+    let to_unix_ms = Some(from.plus_months_rounded_up(1).0);
     let due = DueItems { unit_id: v.param_line("unit"), from_unix_ms, to_unix_ms };
     let proposal = Box::pin(plan_and_propose(v.client.clone(), due, v.param_line("basis")));
     v.redirect_with_done_notice(&address_by_kind_and_id(

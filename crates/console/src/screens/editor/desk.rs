@@ -184,7 +184,8 @@ pub(super) async fn serve_transcoded_stream(v: &PageRequest) -> Answer {
 
 pub(super) async fn serve_frame_times(v: &PageRequest) -> Answer {
     let copy = streaming::require_open_viewing(v, Purpose::Copy)?;
-    let (probed, _turn) = (probe_item(v, &copy).await?, player::PICTURES.acquire().await);
+    let probed = probe_item(v, &copy).await?;
+    let _turn = player::PICTURES.acquire().await;
     let frames =
         session_item_in_path(v, &copy)?.frame_times_around(&probed, player::requested_position_seconds(v)?).await;
     body_or_failure_reply(v, "application/json", frames.map(|seconds| format!("{seconds:?}").into()))
@@ -192,7 +193,8 @@ pub(super) async fn serve_frame_times(v: &PageRequest) -> Answer {
 
 pub(super) async fn serve_loudness(v: &PageRequest) -> Answer {
     let copy = streaming::require_open_viewing(v, Purpose::Copy)?;
-    let (source, probed) = (session_item_in_path(v, &copy)?, probe_item(v, &copy).await?);
+    let source = session_item_in_path(v, &copy)?;
+    let probed = probe_item(v, &copy).await?;
     let body = async {
         let turn = player::acquire_conversion_permit(&player::FILMS)?;
         Ok(player::stream_while_view_is_open(v, copy.session, turn, source.stream_loudness(&probed).await?))
@@ -202,8 +204,9 @@ pub(super) async fn serve_loudness(v: &PageRequest) -> Answer {
 
 pub(super) async fn serve_box_tracking(v: &PageRequest) -> Answer {
     let copy = streaming::require_open_viewing(v, Purpose::Copy)?;
-    let (source, probed, at) =
-        (session_item_in_path(v, &copy)?, probe_item(v, &copy).await?, player::requested_position_seconds(v)?);
+    let source = session_item_in_path(v, &copy)?;
+    let probed = probe_item(v, &copy).await?;
+    let at = player::requested_position_seconds(v)?;
     let sides = v.param("box").split(',').map(|side| side.parse().ok().filter(|side| (0.0..=100.0).contains(side)));
     let sides = sides.collect::<Option<Vec<f64>>>().and_then(|sides| sides.try_into().ok());
     let sides = sides.ok_or_else(|| v.invalid_input_error(v.translate("editor-draw-box-first")))?;
@@ -221,8 +224,9 @@ pub(super) async fn serve_box_tracking(v: &PageRequest) -> Answer {
 
 pub(super) async fn serve_face_search(v: &PageRequest) -> Answer {
     let copy = streaming::require_open_viewing(v, Purpose::Copy)?;
-    let (source, probed, at) =
-        (session_item_in_path(v, &copy)?, probe_item(v, &copy).await?, player::requested_position_seconds(v)?);
+    let source = session_item_in_path(v, &copy)?;
+    let probed = probe_item(v, &copy).await?;
+    let at = player::requested_position_seconds(v)?;
     let until = v.parse_param::<Offset>("until")?.seconds();
     let body = async {
         let turn = player::acquire_conversion_permit(&SEARCHES)?;

@@ -31,10 +31,13 @@ pub(super) fn store_draft_and_redirect(v: &PageRequest, copy: &Viewing, original
     let opened = File::open(&made.file).and_then(|file| Ok((file.metadata()?.len(), file)));
     let (size_bytes, file) =
         opened.map_err(|error| v.stop_from_failure(&Failure::file_error_mapper("read", &made.file)(error)))?;
-    let (id, fields) = (guard::random_token(), desk::FIELDS.iter().filter(|name| v.has_param(name)));
+    let id = guard::random_token();
+    let fields = desk::FIELDS.iter().filter(|name| v.has_param(name));
     let fields = fields.map(|name| ((*name).to_owned(), v.param(name).to_owned())).collect();
     let address = format!("/copying/{}/masked/{id}/review", copy.session);
-    let (desk, client, fetched) = (v.path().to_owned(), v.client.clone(), Default::default());
+    let desk = v.path().to_owned();
+    let client = v.client.clone();
+    let fetched = Default::default();
     copy.lock_editing_state().draft =
         Some(Arc::new(Draft { id, desk, fields, original: original.clone(), made, file, size_bytes, client, fetched }));
     Ok(Reply::redirect(&address))
@@ -53,7 +56,8 @@ pub(super) async fn review_and_seal(v: &PageRequest) -> Answer {
     }
     let folder = v.console.workshop.create_scratch_folder().map_err(|failure| v.stop_from_failure(&failure))?;
     let file = folder.path().join(draft.made.file.file_name().unwrap_or_default());
-    let (from, to) = (Arc::clone(&draft), file.clone());
+    let from = Arc::clone(&draft);
+    let to = file.clone();
     let named = tokio::task::spawn_blocking(move || copy_draft_to_file(&from, &File::create_new(to)?)).await;
     named
         .expect("copying does not panic")
@@ -66,7 +70,8 @@ pub(super) async fn review_and_seal(v: &PageRequest) -> Answer {
 pub(super) async fn serve_draft_range(v: &PageRequest) -> Answer {
     let copy = streaming::require_open_viewing(v, Purpose::Copy)?;
     let draft = require_current_draft(v, &copy).await?;
-    let (size_bytes, id) = (draft.size_bytes, draft.id.clone());
+    let size_bytes = draft.size_bytes;
+    let id = draft.id.clone();
     let mut range = streaming::parse_range_header(v, size_bytes)?;
     range.end = range.end.min((range.start + 1).next_multiple_of(CHUNK_BYTES));
     draft.lock_fetched_chunk_indexes().insert(range.start / CHUNK_BYTES);

@@ -29,15 +29,18 @@ use crate::{streaming, time};
 
 pub(super) async fn edit_transcript(v: &PageRequest) -> Answer {
     let copy = streaming::require_open_viewing(v, Purpose::Copy)?;
-    let (source, here) = (session_item_in_path(v, &copy)?, format!("/copying/{}", copy.session));
+    let source = session_item_in_path(v, &copy)?;
+    let here = format!("/copying/{}", copy.session);
     let item =
         v.call_cluster(ShowItemRequest { item_id: source.granted.item_id.clone() }).await?.item.unwrap_or_default();
-    let (mut lines, mut is_by_machine) = (v.param("lines").to_owned(), v.has_param("machine"));
+    let mut lines = v.param("lines").to_owned();
+    let mut is_by_machine = v.has_param("machine");
     v.prepare_cards(std::slice::from_ref(&item)).await;
     let mut drafts = v.fetch_items_for_cards(&item.derived_item_ids).await;
     drafts.retain(|one| one.derivation_method == Method::Transcript.name() && one.derivation_tool != BY_PERSON);
     drafts.retain(|one| one.withdrawn_record_seq == 0);
-    let (probed, index) = (probe_item(v, &copy).await?, v.parse_param::<usize>("index")?);
+    let probed = probe_item(v, &copy).await?;
+    let index = v.parse_param::<usize>("index")?;
     let drafting = drafting_job_if_still_allowed(v, &copy).await?;
     let work = async || {
         if let Some(draft) = drafts.iter().find(|one| hex::encode(&one.item_id) == v.param("load")) {
@@ -67,7 +70,8 @@ pub(super) async fn edit_transcript(v: &PageRequest) -> Answer {
             v.redirect_with_done_notice(&format!("/items/{sealed}"))
         }))
     };
-    let (mut problem, mut drafting) = (None, drafting.clone());
+    let mut problem = None;
+    let mut drafting = drafting.clone();
     if v.is_submitted() && v.has_param("discard") {
         copy.lock_editing_state().drafting.remove(&index);
         drafting = None;
@@ -135,7 +139,8 @@ fn start_machine_draft(v: &PageRequest, copy: &Viewing, item: &Item, probed: &Pr
         let typed = v.has_param(name).then(|| v.param(name).trim().parse::<Offset>());
         typed.transpose().map_err(|error| Refusal::invalid(error.0))
     };
-    let (start, end) = (position("start")?, position("end")?);
+    let start = position("start")?;
+    let end = position("end")?;
     if end.is_some_and(|end| end <= start.unwrap_or_default()) {
         return Err(Refusal::invalid(msg!("clip-end-not-after-start")).into());
     } else if start.zip(probed.length_s).is_some_and(|(start, length_s)| start.seconds() >= length_s) {

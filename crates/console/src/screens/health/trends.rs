@@ -24,7 +24,8 @@ pub(super) fn disk_usage_plot(v: &PageRequest, year: &[Sample], day: &[Sample]) 
         _ if full >= FULL_PERCENT => t!(v, "health-above-add-disks", full_percent = FULL_PERCENT),
         None => t!(v, "health-forecast-too-early", full_percent = FULL_PERCENT),
         Some(days @ 0.0..3650.0) => {
-            let (day, left) = (time::format_date(after(days)), growth::days_until_full(samples).unwrap_or_default());
+            let day = time::format_date(after(days));
+            let left = growth::days_until_full(samples).unwrap_or_default();
             t!(v, "health-forecast-full", full_percent = FULL_PERCENT, day, left)
         }
         Some(_) => {
@@ -35,12 +36,14 @@ pub(super) fn disk_usage_plot(v: &PageRequest, year: &[Sample], day: &[Sample]) 
         let days = ((100.0 - full) / growth).min(365.0);
         (after(days), full + growth * days)
     });
-    let (title, unit) = (v.translate("health-disk-use"), &|value| format!("{value:.0} %"));
+    let title = v.translate("health-disk-use");
+    let unit = &|value| format!("{value:.0} %");
     Plot { title, sentence, points, top_min: 100.0, unit, ahead, limit: Some(FULL_PERCENT) }.into_html()
 }
 
 pub(super) fn ingest_plot(v: &PageRequest, day: &[Sample]) -> Markup {
-    let (first, last) = (day.first().copied().unwrap_or_default(), day.last().copied().unwrap_or_default());
+    let first = day.first().copied().unwrap_or_default();
+    let last = day.last().copied().unwrap_or_default();
     // The sample of now may come a moment after the one before: a rate is never of less than a minute.
     let rate = |(before, after): (&Sample, &Sample)| {
         let ms = after.at_unix_ms.saturating_sub(before.at_unix_ms).max(60_000);
@@ -50,13 +53,15 @@ pub(super) fn ingest_plot(v: &PageRequest, day: &[Sample]) -> Markup {
     let span = time::format_rough_duration(v, last.at_unix_ms.saturating_sub(first.at_unix_ms));
     let bytes = format_size(last.ingested_bytes.saturating_sub(first.ingested_bytes));
     let sentence = t!(v, "health-in-last", bytes, span);
-    let (title, unit) = (v.translate("health-ingest"), &|value| format!("{}/s", format_size(value as u64)));
+    let title = v.translate("health-ingest");
+    let unit = &|value| format!("{}/s", format_size(value as u64));
     Plot { title, sentence, points, top_min: 1e6, unit, ahead: None, limit: None }.into_html()
 }
 
 pub(super) fn repair_plot(v: &PageRequest, day: &[Sample], repair: &ShowRepairResponse) -> Markup {
     let now = day.last().copied().unwrap_or_default();
-    let (left_ms, bad) = (i64::try_from(repair.left_ms).unwrap_or(i64::MAX), format_count(now.bad_shards));
+    let left_ms = i64::try_from(repair.left_ms).unwrap_or(i64::MAX);
+    let bad = format_count(now.bad_shards);
     let sentence = if left_ms > 0 {
         t!(
             v,
@@ -72,8 +77,8 @@ pub(super) fn repair_plot(v: &PageRequest, day: &[Sample], repair: &ShowRepairRe
         t!(v, "health-nothing-waits-for-repair")
     };
     let ahead = (left_ms > 0).then_some((now.at_unix_ms.saturating_add(left_ms), 0.0));
-    let (title, points) =
-        (v.translate("health-left-to-rebuild"), samples_to_points(day, |sample| sample.moving_bytes as f64));
+    let title = v.translate("health-left-to-rebuild");
+    let points = samples_to_points(day, |sample| sample.moving_bytes as f64);
     Plot { title, sentence, points, top_min: 1e6, unit: &|value| format_size(value as u64), ahead, limit: None }
         .into_html()
 }

@@ -9,7 +9,8 @@ use crate::parts::{self, Table};
 use crate::words::t;
 
 pub(super) fn upgrade_section(v: &PageRequest, status: &ShowStatusResponse) -> Markup {
-    let (remarks, fillings) = (upgrade::describe_what_upgrade_awaits(status), upgrade::incomplete_indexes(status));
+    let remarks = upgrade::describe_what_upgrade_awaits(status);
+    let fillings = upgrade::incomplete_indexes(status);
     parts::section_html(
         &t!(v, "health-rules-in-force", version = status.rules_version.unwrap_or(1).to_string()),
         html! {

@@ -84,12 +84,11 @@ pub(super) async fn begin_targeted_inspection(v: &PageRequest) -> Answer {
 }
 
 pub(super) async fn enter_result(v: &PageRequest) -> Answer {
-    let (item_id, corrects_record_seq) = (v.parse_item_id("item")?, v.parse_optional_param("corrects")?.unwrap_or(0));
+    let item_id = v.parse_item_id("item")?;
+    let corrects_record_seq = v.parse_optional_param("corrects")?.unwrap_or(0);
     let item = v.call_cluster(ShowItemRequest { item_id: item_id.clone() }).await?.item.unwrap_or_default();
-    let (profile, before) = (
-        v.fetch_profile_of_items(std::slice::from_ref(&item)).await?,
-        fetch_result_entry(v, corrects_record_seq).await?,
-    );
+    let profile = v.fetch_profile_of_items(std::slice::from_ref(&item)).await?;
+    let before = fetch_result_entry(v, corrects_record_seq).await?;
     v.prepare_cards(std::slice::from_ref(&item)).await;
     let fields = verdict::inspection_result_fields(v, &profile, &item, &before).await?;
     Form::new(v.translate("inspection-enter-result-title"), inspection_page_address(v))
@@ -106,7 +105,8 @@ pub(super) async fn enter_result(v: &PageRequest) -> Answer {
 
 /// The person who answers may not be able to read the sheet, so their task comes from their inbox.
 pub(super) async fn report_rectification(v: &PageRequest) -> Answer {
-    let (item_id, entry_record_seq) = (v.parse_item_id("item")?, v.parse_param("entry")?);
+    let item_id = v.parse_item_id("item")?;
+    let entry_record_seq = v.parse_param("entry")?;
     let items = v.fetch_items_for_cards(std::slice::from_ref(&item_id)).await;
     let inbox = v.call_cluster(ListInboxRequest {}).await?.entries;
     let asked = inbox.into_iter().find(|entry| entry.record_seq == Some(entry_record_seq)).unwrap_or_default();
@@ -140,7 +140,8 @@ pub(super) async fn enter_consequence(v: &PageRequest) -> Answer {
         id => (enter_consequence_request::About::ActivityId(id.to_owned()), address_by_kind_and_id("activity", id)),
     };
     let people = pick::people_choices(v, &Role::ALL, &v.me.unit, &[]).await?;
-    let (label, sanctions) = (v.translate("inspection-sanction"), v.agency_code_choices(Of::Sanction));
+    let label = v.translate("inspection-sanction");
+    let sanctions = v.agency_code_choices(Of::Sanction);
     let subject = match &about {
         enter_consequence_request::About::ItemId(id) => {
             let items = v.fetch_items_for_cards(std::slice::from_ref(id)).await;

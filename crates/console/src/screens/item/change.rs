@@ -26,7 +26,8 @@ pub(super) async fn extend_retention(v: &PageRequest) -> Answer {
         .with_field(Field::date("until", v.translate("item-keep-until")))
         .with_field(Field::reason_text_area(v))
         .show_until_filled(v)?;
-    let (item_id, until_unix_ms) = (item.item_id.clone(), v.parse_day_end("until")?);
+    let item_id = item.item_id.clone();
+    let until_unix_ms = v.parse_day_end("until")?;
     let request = ExtendItemRequest { item_id, until_unix_ms, reason: v.param_line("reason"), ..Default::default() };
     v.call_and_redirect(request, &item_address(&item.item_id)).await
 }
@@ -77,7 +78,8 @@ pub(super) async fn label_with_disc_number(v: &PageRequest) -> Answer {
         })
         .with_field(Field::text("disc", v.translate("item-number-and-place-disc")))
         .show_until_filled(v)?;
-    let (item_id, name) = (item.item_id.clone(), DISC.to_owned());
+    let item_id = item.item_id.clone();
+    let name = DISC.to_owned();
     let request = LabelItemRequest { item_id, name, value: v.param_line("disc"), ..Default::default() };
     v.call_and_redirect(request, &item_address(&item.item_id)).await
 }
@@ -102,7 +104,9 @@ pub(super) async fn keep_long_term(v: &PageRequest) -> Answer {
         .with_field(Field::text_area("basis", v.translate("ui-basis")))
         .with_field(Field::checkbox("only_this", v.translate("item-keep-only-this-item")))
         .show_until_filled(v)?;
-    let (code, basis, only_this) = (v.param_line("code"), v.param_line("basis"), v.has_param("only_this"));
+    let code = v.param_line("code");
+    let basis = v.param_line("basis");
+    let only_this = v.has_param("only_this");
     let request = TriggerItemRequest { item_id: item.item_id.clone(), code, basis, only_this, ..Default::default() };
     v.call_and_redirect(request, &item_address(&item.item_id)).await
 }
@@ -119,7 +123,8 @@ pub(super) async fn restrict(v: &PageRequest) -> Answer {
         .with_field(Field::dropdown("kind", v.translate("ui-kind"), kinds))
         .with_field(Field::reason_text_area(v))
         .show_until_filled(v)?;
-    let (kind, reason) = (v.param_line("kind"), v.param_line("reason"));
+    let kind = v.param_line("kind");
+    let reason = v.param_line("reason");
     let request = RestrictItemRequest { item_id: item.item_id.clone(), kind, reason, ..Default::default() };
     v.client.refuse_restriction_downgrade(&request).await?;
     v.call_and_redirect(request, &item_address(&item.item_id)).await
@@ -223,7 +228,8 @@ pub(super) async fn correct_times_or_type(v: &PageRequest) -> Answer {
 }
 
 pub(super) async fn correct_camera(v: &PageRequest) -> Answer {
-    let (item, title) = (fetch_item(v).await?, v.translate("item-correct-camera"));
+    let item = fetch_item(v).await?;
+    let title = v.translate("item-correct-camera");
     let mut cameras = v.call_cluster(ListDevicesRequest {}).await?.devices;
     cameras.retain(|one| one.device_id != item.device_id);
     cameras.sort_by_key(|one| one.unit_id != item.unit_id);
@@ -234,7 +240,9 @@ pub(super) async fn correct_camera(v: &PageRequest) -> Answer {
         .with_field(Field::reason_text_area(v))
         .with_button_label(v.translate("ui-go-on-to-sign"))
         .show_until_filled(v)?;
-    let (device_id, item_ids, reason) = (v.param_line("device"), vec![item.item_id.clone()], v.param_line("reason"));
+    let device_id = v.param_line("device");
+    let item_ids = vec![item.item_id.clone()];
+    let reason = v.param_line("reason");
     let request = CorrectCameraRequest { device_id, item_ids, reason, ..Default::default() };
     Signing::new(title, item_address(&item.item_id)).with_effect_preview(&request).submit_and_redirect(v, request).await
 }

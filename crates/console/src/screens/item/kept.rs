@@ -13,7 +13,8 @@ use crate::{parts, time};
 const DATED_PERCENT: f64 = 72.0;
 
 pub(super) fn retention_reasons_html(v: &PageRequest, item: &Item, why: &ExplainItemResponse) -> Markup {
-    let (start, now) = (item.retention_start_unix_ms, v.now().0);
+    let start = item.retention_start_unix_ms;
+    let now = v.now().0;
     let (questions, terms): (Vec<_>, Vec<_>) = why.reasons.iter().partition(|reason| reason.waits);
     let last = terms.iter().filter_map(|reason| reason.until_unix_ms).fold(now, i64::max);
     let span = last.saturating_sub(start).max(time::DAY_MS) as f64;

@@ -82,7 +82,8 @@ pub(super) fn timeline_html(
     tiles: &[Tile<'_>],
 ) -> Markup {
     let playlist = &sitting.playlist;
-    let (lanes, report) = (visit_films_by_camera(playlist, lead), playlist.visits.get(&lead.visit));
+    let lanes = visit_films_by_camera(playlist, lead);
+    let report = playlist.visits.get(&lead.visit);
     let gaps = report.map(|report| report.gaps.as_slice()).unwrap_or_default();
     let spans = lanes.values().flatten().map(|film| (film.from_ms, film.to_ms));
     let spans: Vec<_> = spans.chain(gaps.iter().map(|gap| (gap.from_unix_ms, gap.to_unix_ms))).collect();
@@ -163,7 +164,8 @@ pub(super) fn timeline_html(
 /// Each gap of a visit, with its explanation.
 pub(crate) fn gaps_html(v: &PageRequest, report: &ActivityReport) -> Markup {
     html! { @for gap in &report.gaps { p.late {
-        @let (from, to) = (format_time_of_day(gap.from_unix_ms), format_time_of_day(gap.to_unix_ms));
+        @let from = format_time_of_day(gap.from_unix_ms);
+        @let to = format_time_of_day(gap.to_unix_ms);
         @if gap.unknown { (t!(v, "ui-not-known-from", from, to)) } @else { (t!(v, "ui-nothing-recorded-from", from, to)) }
         @match report.interruptions.iter().find(|told| gap.closed_by == Some(told.record_seq)) {
             Some(told) => { (v.translate("case-explained")) (parts::user_text_html(&told.text)) }

@@ -50,7 +50,8 @@ pub(super) async fn save_labels(v: &PageRequest) -> Answer {
     let viewing = streaming::require_open_viewing(v, Purpose::View)?;
     for (field, _) in v.input.iter().filter(|(field, _)| v.has_param(field)) {
         let Some(name) = field.strip_prefix("label.") else { continue };
-        let (item_id, name) = (viewing.items[0].item_id.clone(), name.to_owned());
+        let item_id = viewing.items[0].item_id.clone();
+        let name = name.to_owned();
         v.call_cluster(LabelItemRequest { item_id, name, value: v.param_line(field), ..Default::default() }).await?;
     }
     v.redirect_with_done_notice(&format!("/viewing/{}?at={}", viewing.session, v.parse_param::<u32>("at")?))
@@ -85,8 +86,8 @@ pub(super) fn parse_time_marks(item: &Item) -> Vec<(u32, &String)> {
 pub(super) async fn add_time_mark(v: &PageRequest) -> Answer {
     let viewing = streaming::require_open_viewing(v, Purpose::View)?;
     let seconds: u32 = v.parse_param("at")?;
-    let (item_id, name) =
-        (viewing.items[0].item_id.clone(), format!("{MARK}{}", time::format_length_hms(i64::from(seconds) * 1000)));
+    let item_id = viewing.items[0].item_id.clone();
+    let name = format!("{MARK}{}", time::format_length_hms(i64::from(seconds) * 1000));
     v.call_cluster(LabelItemRequest { item_id, name, value: v.param_line("words"), ..Default::default() }).await?;
     Ok(Reply::redirect(&format!("/viewing/{}?at={seconds}", viewing.session)))
 }

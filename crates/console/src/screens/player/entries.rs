@@ -53,7 +53,8 @@ pub(super) fn playlist_html(v: &PageRequest, sitting: &Sitting, ways: &Ways, lea
 }
 
 fn film_entry_html(v: &PageRequest, playlist: &Playlist, film: &Film) -> Markup {
-    let (progress, id) = (playlist.lock_progress(), &film.item.item_id);
+    let progress = playlist.lock_progress();
+    let id = &film.item.item_id;
     html! {
         span { (time::format_time(film.from_ms, "%H:%M")) }
         span.name { (parts::user_text_html(&cameras::describe_camera(v, playlist, film))) }

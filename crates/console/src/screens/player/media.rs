@@ -136,7 +136,8 @@ pub(crate) fn stream_while_view_is_open(
     turn: SemaphorePermit<'static>,
     pieces: impl Stream<Item = io::Result<Bytes>> + Send + 'static,
 ) -> Body {
-    let (console, person) = (v.console.clone(), v.me.name.clone());
+    let console = v.console.clone();
+    let person = v.me.name.clone();
     Body::from_stream(pieces.map(move |piece| {
         let _turn = &turn;
         let is_open = console.viewings.for_person(&person).iter().any(|one| one.session == session);
@@ -150,7 +151,8 @@ pub(super) async fn serve_picture(v: &PageRequest) -> Answer {
     if v.header("sec-fetch-dest") != "image" {
         return Err(forbidden_error());
     }
-    let (source, _turn) = (session_item(v, &viewing), PICTURES.acquire().await);
+    let source = session_item(v, &viewing);
+    let _turn = PICTURES.acquire().await;
     let made = match v.parse_optional_param("page")? {
         Some(number) => source.render_pdf_page(number).await,
         None => {

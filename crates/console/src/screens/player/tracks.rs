@@ -25,7 +25,9 @@ pub(crate) fn chosen_tracks_query_string(tracks: &Tracks) -> String {
 }
 
 pub(crate) fn track_notes_html(v: &PageRequest, tracks: &Tracks) -> Markup {
-    let (pictures, sounds, others) = (tracks.pictures.len(), tracks.sounds.len(), tracks.others);
+    let pictures = tracks.pictures.len();
+    let sounds = tracks.sounds.len();
+    let others = tracks.others;
     html! {
         @if pictures > 1 || sounds > 1 { (parts::callout(Tone::Amber, t!(v, "player-several-tracks", pictures, sounds))) }
         @for note in tracks.describe_late().into_iter().chain(tracks.describe_unplayable()) { (parts::callout(Tone::Amber, v.render_message(&note))) }

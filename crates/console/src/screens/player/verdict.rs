@@ -57,7 +57,8 @@ pub(super) async fn decision_panel_html(
     ways: &Ways,
     item: &Item,
 ) -> Result<Markup, Stop> {
-    let (playlist, id) = (&seat.sitting.playlist, hex::encode(&item.item_id));
+    let playlist = &seat.sitting.playlist;
+    let id = hex::encode(&item.item_id);
     let given = playlist.lock_progress().verdicts.get(&item.item_id).copied();
     let back = seat::scope_page_address(&seat.sitting.scope);
     let (title, body) = match &seat.sitting.scope {
@@ -103,7 +104,8 @@ pub(super) async fn decision_panel_html(
 /// Records the verdict on the film that is open, and opens the next that has none.
 pub(super) async fn record_verdict(v: &PageRequest) -> Answer {
     let seat = Seat::from_request(v)?;
-    let (playlist, item_id) = (&seat.sitting.playlist, seat.viewing.items[0].item_id.clone());
+    let playlist = &seat.sitting.playlist;
+    let item_id = seat.viewing.items[0].item_id.clone();
     let passed = match &seat.sitting.scope {
         Scope::Inspection(id) => {
             let result = result_request_from_form(v, id, item_id.clone())?;

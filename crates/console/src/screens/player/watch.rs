@@ -49,7 +49,8 @@ pub(super) fn permission_subject_for_address(address: &Values) -> Subject {
 pub(super) async fn begin_review(v: &PageRequest) -> Answer {
     let mut scope = parse_scope(v)?;
     let given = |name| v.has_param(name).then(|| v.parse_item_id(name)).transpose();
-    let (mut wanted, part) = (given("item")?, given("part")?);
+    let mut wanted = given("item")?;
+    let part = given("part")?;
     if let (Scope::Item(id), None, None) = (&scope, &wanted, &part) {
         wanted = Some(id.clone());
     }
@@ -225,7 +226,8 @@ fn first_unfinished_film<'a>(scope: &Scope, playlist: &'a Playlist, ways: &Ways)
 
 /// The reason that the occasion itself gives. A use of a grant is never spent without a question.
 fn implied_view_reason(v: &PageRequest, scope: &Scope, playlist: &Playlist, film: &Film) -> Option<String> {
-    let (me, visit) = (&v.me.name, playlist.visits.get(&film.visit).and_then(|report| report.activity.as_ref()));
+    let me = &v.me.name;
+    let visit = playlist.visits.get(&film.visit).and_then(|report| report.activity.as_ref());
     let has_sent = film.item.sent_by == *me && v.me.roles.contains(&Role::Recorder);
     let took_part = film.item.recorded_by == *me
         || visit.is_some_and(|visit| visit.officers.iter().any(|officer| officer.name == *me));
@@ -284,7 +286,8 @@ fn set_request_button_for_refusal(v: &PageRequest, item_id: &[u8]) {
 async fn existing_request_note(v: &PageRequest, item_id: &Bytes) -> Result<Markup, Stop> {
     let mut open = Vec::new();
     for state in ["approved", "pending"] {
-        let (item_id, state) = (item_id.clone(), state.to_owned());
+        let item_id = item_id.clone();
+        let state = state.to_owned();
         open.extend(
             v.call_cluster(ListRequestsRequest { mine: true, item_id, state, ..Default::default() }).await?.requests,
         );

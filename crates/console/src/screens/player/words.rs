@@ -80,7 +80,8 @@ pub(super) async fn transcript_panel_html(v: &PageRequest, sitting: &Sitting, fi
 
 /// One step of a search. A case, or a unit's days, can take any number of them.
 pub(super) async fn search_transcripts(v: &PageRequest) -> Answer {
-    let (title, sought) = (v.translate("ui-search-transcripts"), v.param("sought"));
+    let title = v.translate("ui-search-transcripts");
+    let sought = v.param("sought");
     let (mut items, next) = if v.has_param("every") {
         fetch_transcripts_in_date_range(v).await?
     } else {
@@ -97,7 +98,8 @@ pub(super) async fn search_transcripts(v: &PageRequest) -> Answer {
         .with_field(Field::text("sought", v.translate("ui-words")))
         .with_field(Field::reason_text_area(v))
         .show_until_filled(v)?;
-    let (mut found, mut without_count) = (Vec::new(), 0_usize);
+    let mut found = Vec::new();
+    let mut without_count = 0_usize;
     // A refused view counts against the person in the monthly report, so a search asks for none that would be refused.
     let ids: Vec<_> = items.iter().map(|item| item.item_id.clone()).collect();
     let ways = may::fetch_view_verdicts(v, &ids, "").await?;
@@ -165,7 +167,8 @@ async fn fetch_transcripts_in_date_range(v: &PageRequest) -> Result<(Vec<Item>, 
     if asked.from_unix_ms.zip(asked.to_unix_ms).is_some_and(|(from, to)| from >= to) {
         return Err(v.invalid_input_error(v.translate("player-days-reversed")));
     }
-    let (mut items, mut page_token) = (Vec::new(), v.parse_page_token()?);
+    let mut items = Vec::new();
+    let mut page_token = v.parse_page_token()?;
     for _ in 0..STEP_CALLS_MAX {
         let found = v.call_cluster(SearchItemsRequest { page_token, ..asked.clone() }).await?;
         if found.indexing {
@@ -190,7 +193,8 @@ async fn fetch_transcripts_in_date_range(v: &PageRequest) -> Result<(Vec<Item>, 
 async fn fetch_items_with_derived(v: &PageRequest, title: &str) -> Result<(Vec<Item>, Bytes), Stop> {
     let mut derived = Vec::<Bytes>::new();
     let (ids, next): (Vec<_>, _) = if v.has_param("whole") {
-        let (case_id, page_token) = (v.param_line("whole"), v.parse_page_token()?);
+        let case_id = v.param_line("whole");
+        let page_token = v.parse_page_token()?;
         let part = v.call_cluster(ListCaseItemsRequest { case_id, page_size: STEP_ITEMS, page_token }).await?;
         // Those that are gone stay in the list, so that the page names them as left out. Their transcripts may remain.
         let evidence: Vec<_> = part.bindings.into_iter().filter(|one| one.correction_id.is_empty()).collect();
@@ -218,8 +222,8 @@ pub(crate) async fn read_transcript_in_logged_view(
     // Each search is a view of its own, so the client draws the keys.
     let asked = BeginViewRequest { item_id: item.item_id.clone(), reason, ..Default::default() };
     let begun = Box::pin(v.client.ask(asked)).await?;
-    let (session, granted) =
-        (convert::parse_fixed_bytes("session_id", &begun.session_id)?, convert::require_field("item", begun.item)?);
+    let session = convert::parse_fixed_bytes("session_id", &begun.session_id)?;
+    let granted = convert::require_field("item", begun.item)?;
     let read = Box::pin(SessionItem { client: &v.client, session, granted: &granted }.fetch_transcript()).await;
     Box::pin(v.client.ask(request!(EndSessionRequest { session_id: begun.session_id, complete: read.is_ok() })))
         .await?;

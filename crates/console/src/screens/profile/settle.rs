@@ -17,7 +17,8 @@ pub(super) async fn ask_and_propose_unspecified_rules(v: &PageRequest) -> Answer
     let text = v.call_cluster(ShowProfileRequest { name: v.param_line("id") }).await?.toml;
     let mut toml: DocumentMut =
         text.parse().map_err(|error: toml_edit::TomlError| v.invalid_input_error(error.to_string()))?;
-    let (title, open) = (v.translate("profile-settle-title"), unspecified_acts(&toml));
+    let title = v.translate("profile-settle-title");
+    let open = unspecified_acts(&toml);
     let has_floor = !is_unspecified(toml.get("floor"));
     let who = |name: &str, words: &str, offered: &[Role], usual: Role| {
         Field::multi_select(name, words, role_choices(v, offered)).with_initial_value(usual.name())
@@ -88,11 +89,9 @@ fn reset_section_as_decided<'a>(
     rule: Rule,
 ) -> &'a mut toml_edit::Item {
     let cited = |name, or: &str| value(section.get(name).and_then(toml_edit::Item::as_str).unwrap_or(or));
-    let (rule, article, note) = (
-        cited("rule", rule.id()),
-        cited("article", &v.param_line("basis")),
-        value(format!("本机关确定：{}", v.param_line("basis"))),
-    );
+    let rule = cited("rule", rule.id());
+    let article = cited("article", &v.param_line("basis"));
+    let note = value(format!("本机关确定：{}", v.param_line("basis")));
     *section =
         Table::from_iter([("interpreted", value(true)), ("note", note), ("rule", rule), ("article", article)]).into();
     section

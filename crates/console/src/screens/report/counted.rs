@@ -18,7 +18,8 @@ use crate::time;
 use crate::words::t;
 
 pub(super) async fn show_entries_behind_figure(v: &PageRequest) -> Answer {
-    let (month, figure) = (Month::from_request(v)?, Figure::from_name(v.param("figure")).unwrap_or(Figure::Activities));
+    let month = Month::from_request(v)?;
+    let figure = Figure::from_name(v.param("figure")).unwrap_or(Figure::Activities);
     let request = ListFiguresRequest {
         figure: figure.name().to_owned(),
         person: v.param_line("person"),

@@ -13,13 +13,16 @@ use crate::reply::Answer;
 use crate::words::t;
 
 pub(super) async fn show_monthly_report(v: &PageRequest) -> Answer {
-    let (month, unit) = (Month::from_request(v)?, v.param("unit"));
+    let month = Month::from_request(v)?;
+    let unit = v.param("unit");
     let before = month.previous()?;
     let (counted, earlier, report) =
         try_join3(month.fetch_figures(v, unit), before.fetch_figures(v, unit), issued::fetch_report(v, &month, None))
             .await?;
-    let (now, before) = (Tally::for_month(month, &counted), Tally::for_month(before, &earlier));
-    let (month, compared) = (&now.month, Compared { now: &now, before: &before });
+    let now = Tally::for_month(month, &counted);
+    let before = Tally::for_month(before, &earlier);
+    let month = &now.month;
+    let compared = Compared { now: &now, before: &before };
     let title = month.report_title(v, v.translate("report-monthly-report"));
     if v.has_param("format") {
         return compared.to_sheet(v, &title).download_reply(v);

@@ -75,9 +75,10 @@ pub(super) async fn show(v: &PageRequest) -> Answer {
         title = month.report_title(v, v.translate("report-monthly-report")),
         edition = edition_name(v, edition)
     );
-    let (before, now) =
-        (Tally::for_month(month.previous()?, &report.month_before), Tally::for_month(month, &report.figures));
-    let (month, compared) = (&now.month, Compared { now: &now, before: &before });
+    let before = Tally::for_month(month.previous()?, &report.month_before);
+    let now = Tally::for_month(month, &report.figures);
+    let month = &now.month;
+    let compared = Compared { now: &now, before: &before };
     if v.param("format") == "tsv" && !report.sealed_text.is_empty() {
         let kind = "text/tab-separated-values; charset=utf-8";
         return Ok(Reply::download(&format!("{title}.tsv"), kind, report.sealed_text));
@@ -109,8 +110,8 @@ pub(super) async fn show(v: &PageRequest) -> Answer {
 pub(super) async fn issue_report(v: &PageRequest) -> Answer {
     let month = Month::from_request(v)?;
     let report = fetch_report(v, &month, None).await?;
-    let (title, back) =
-        (month.report_title(v, v.translate("report-monthly-report")), month.address(v, "/reports/month"));
+    let title = month.report_title(v, v.translate("report-monthly-report"));
+    let back = month.address(v, "/reports/month");
     // A form that is sent twice is still the one that was filled, although its report is issued by then.
     let corrects = if v.is_submitted() {
         v.parse_optional_param("corrects")?

@@ -40,7 +40,8 @@ pub(super) async fn show(v: &PageRequest) -> Answer {
         let earlier = fetch_monthly_tallies(v, months[1].month.previous()?, MONTHS - 2).await?;
         months.extend(earlier);
     }
-    let (month, waiting) = (&months[0].month, pending_and_storage_html(v).await?);
+    let month = &months[0].month;
+    let waiting = pending_and_storage_html(v).await?;
     new_report_page(v, &month.report_title(v, v.translate("report-overview"))).into_answer(html! {
         (tabs_and_filters_html(v, &month.month_input_html(v)))
         .trends { @for column in COLUMNS { (trend_chart_html(v, &months, column)) } }
@@ -63,7 +64,8 @@ async fn fetch_monthly_tallies(v: &PageRequest, last: Month, count: usize) -> Re
 
 /// The month's total, and a bar for each month. Bars begin at zero.
 fn trend_chart_html(v: &PageRequest, months: &[Tally], column: Column) -> Markup {
-    let (all, now) = (&Whose::ALL, &months[0]);
+    let all = &Whose::ALL;
+    let now = &months[0];
     let value = |tally: &Tally| match column {
         Column::Count(figure) => Some(tally.sum(all, &[figure])),
         Column::Coverage | Column::Punctuality => tally.cell(all, column).share_as_permille().map(|share| share / 10),
@@ -92,7 +94,9 @@ fn trend_chart_html(v: &PageRequest, months: &[Tally], column: Column) -> Markup
 
 /// What each unit has to decide and has stored now, whichever month is shown.
 async fn pending_and_storage_html(v: &PageRequest) -> Result<Markup, Stop> {
-    let (stored, mut rows, mut total) = (v.call_cluster(ListStoredRequest {}).await?, Vec::new(), [0_u64; 3]);
+    let stored = v.call_cluster(ListStoredRequest {}).await?;
+    let mut rows = Vec::new();
+    let mut total = [0_u64; 3];
     let row = |name: String, unit: &str, [requests, notices, bytes]: [u64; 3], quota: Option<u64>| {
         let pending = with_query("/requests", &[("which", "pending"), ("unit", unit)]);
         let link = |path, words: String| parts::link_if_allowed(v, &with_query(path, &[("unit", unit)]), &words);
@@ -101,7 +105,8 @@ async fn pending_and_storage_html(v: &PageRequest) -> Result<Markup, Stop> {
         cells![name, requests, link("/notices", notices.to_string()), link("/items", parts::format_size(bytes)), quota]
     };
     for unit in requested_units(v) {
-        let (mut requests, mut notices) = (0, 0);
+        let mut requests = 0;
+        let mut notices = 0;
         let asked = ListRequestsRequest { pending_only: true, unit_id: unit.clone(), ..Default::default() };
         for_each_row_while(v, asked, &mut |_| (requests += 1, true).1).await?;
         let asked = ListNoticesRequest { unseen_only: true, unit_id: unit.clone(), ..Default::default() };

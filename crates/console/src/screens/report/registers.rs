@@ -30,7 +30,8 @@ const NAMED_IN_FILE_MAX: usize = 2_000;
 /// Everything that was shown or handed out. One register alone has the columns that the agency's text gives it.
 pub(super) async fn list_footage_uses(v: &PageRequest) -> Answer {
     let month = Month::from_request(v)?;
-    let (from_unix_ms, to_unix_ms) = (Some(month.from), Some(month.to));
+    let from_unix_ms = Some(month.from);
+    let to_unix_ms = Some(month.to);
     let request =
         request!(ListUsesRequest { unit_id: v.param_line("unit"), act: v.param_line("act"), from_unix_ms, to_unix_ms });
     let all = Sheet::fetch_all_rows(v, request).await?;

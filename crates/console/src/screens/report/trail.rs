@@ -64,7 +64,9 @@ pub(super) async fn show_audit_trail(v: &PageRequest) -> Answer {
 
 /// The facts of a step, but for the id of the trail's own subject.
 fn step_facts_cell(v: &PageRequest, step: &TrailStep, subject: &str) -> Cell {
-    let (mut all, mut plain, mut technical) = (Vec::new(), Vec::new(), Vec::new());
+    let mut all = Vec::new();
+    let mut plain = Vec::new();
+    let mut technical = Vec::new();
     for (name, value) in step.facts.iter().filter(|(_, value)| *value != subject) {
         let (words, told) = v.translate_fact(name, value, &step.facts_typed);
         let told = if ["before", "after"].contains(&name.as_str()) {

@@ -95,8 +95,9 @@ pub(super) async fn file_paper_approval(v: &PageRequest) -> Answer {
         .with_field(Field::dropdown("scan", v.translate("request-scan"), papers).with_hint(hint))
         .with_field(Field::dropdown("approver", v.translate("request-signed-by"), approvers))
         .show_until_filled(v)?;
-    let (request_id, form_item_id, approver) =
-        (v.param_line("request"), v.parse_item_id("scan")?, v.param_line("approver"));
+    let request_id = v.param_line("request");
+    let form_item_id = v.parse_item_id("scan")?;
+    let approver = v.param_line("approver");
     v.call_and_redirect(
         FilePaperRequest { request_id, form_item_id, approver, ..Default::default() },
         &page_address(&request),

@@ -78,8 +78,8 @@ pub(super) async fn submit_request(v: &PageRequest) -> Answer {
         .with_button_label(v.translate("request-submit-request"))
         .show_until_filled(v)?;
     let given = names.into_iter().chain([PURPOSE]).filter(|name| v.has_param(name));
-    let (fields, mut next) =
-        (given.map(|name| (name.to_owned(), v.param_line(name))).collect::<BTreeMap<_, _>>(), String::new());
+    let fields = given.map(|name| (name.to_owned(), v.param_line(name))).collect::<BTreeMap<_, _>>();
+    let mut next = String::new();
     for part in item_ids.chunks(limits::REQUEST_ITEMS_MAX) {
         let asked = SubmitRequestRequest {
             act: wire.into(),

@@ -22,7 +22,8 @@ const BLOCK_BYTES: u64 = 256 << 10;
 const BLOCKS_MAX: usize = 128;
 
 pub(super) async fn probe_file_blocks(v: &PageRequest) -> Answer {
-    let (size_bytes, path) = (v.parse_param::<u64>("size")?, v.param_line("path"));
+    let size_bytes = v.parse_param::<u64>("size")?;
+    let path = v.param_line("path");
     let numbers: Result<Vec<u64>, _> = v.param("blocks").split_terminator('.').map(str::parse).collect();
     let numbers =
         numbers.ok().filter(|numbers| numbers.len() <= BLOCKS_MAX).ok_or_else(|| incomplete_facts_error(v))?;

@@ -118,8 +118,8 @@ fn seal_item(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
 }
 
 fn label_items(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
-    let (name, value) =
-        (said.require_text(Fact::LabelName)?.to_owned(), said.require_text(Fact::LabelValue)?.to_owned());
+    let name = said.require_text(Fact::LabelName)?.to_owned();
+    let value = said.require_text(Fact::LabelValue)?.to_owned();
     for item in &said.record.items {
         let mut row = replay.require_row(&ITEMS, item, msg!("the-item", item))?;
         row.labels.push(KeptLabel { seq: said.seq, name: name.clone(), value: value.clone() });
@@ -130,8 +130,8 @@ fn label_items(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
 
 fn refile_items(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     for item in &said.record.items {
-        let (mut row, (profile, version)) =
-            (replay.require_row(&ITEMS, item, msg!("the-item", item))?, said.require_profile_version()?);
+        let mut row = replay.require_row(&ITEMS, item, msg!("the-item", item))?;
+        let (profile, version) = said.require_profile_version()?;
         let from = std::mem::replace(&mut row.unit, said.require_parsed(Fact::ToUnit)?);
         row.refilings.push(Refiling { from, profile, version, seq: said.seq });
         replay.write_row(&ITEMS, item, &row)?;
@@ -257,7 +257,8 @@ fn classify_item(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
 }
 
 fn withdraw_item(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
-    let (item, reason) = (said.require_single_item()?, said.require_text(Fact::ReasonGiven)?.to_owned());
+    let item = said.require_single_item()?;
+    let reason = said.require_text(Fact::ReasonGiven)?.to_owned();
     let withdrawal = Some(WithdrawalRow { reason, by: said.require_actor()?, seq: said.seq });
     let row = KeepingRow { withdrawal, ..replay.read_keeping_row(item)? };
     replay.write_row(&KEEPING, &item, &row)

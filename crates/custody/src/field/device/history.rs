@@ -152,7 +152,8 @@ pub(crate) fn pending_receivers_during(
     start: UnixMillis,
     end: UnixMillis,
 ) -> Result<Vec<Option<PrincipalId>>, RowError> {
-    let (mut receivers, (_, after)) = (Vec::new(), entry_count_and_first_after(rows, id, end)?);
+    let mut receivers = Vec::new();
+    let (_, after) = entry_count_and_first_after(rows, id, end)?;
     for number in (after.saturating_sub(ENTRIES_BACK_MAX)..after).rev() {
         let entry = read_entry(rows, id, number)?;
         let is_before = entry.at <= start;

@@ -151,7 +151,8 @@ fn restrict_if_suspect(
     if !decision.rules.tracks_item_status_and_holder_copies() {
         return Ok(());
     }
-    let (rows, camera) = (&*decision.rows, &item.description.device);
+    let rows = &*decision.rows;
+    let camera = &item.description.device;
     let is_suspect = match bytes::SUSPECT.read(rows, &item.original.blake3)? {
         Some(is_suspect) => is_suspect,
         None => {

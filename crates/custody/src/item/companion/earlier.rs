@@ -139,7 +139,8 @@ fn is_backfill_complete(rows: &dyn Rows) -> Result<bool, RowError> {
 
 /// Files what the same camera recorded at about that time, and returns the items that have the same name.
 fn tie_nearby_namesakes(rows: &mut dyn Rows, own: &Description) -> Result<Vec<ItemId>, RowError> {
-    let ([first, last], mut tied) = (namesake_start_range(own.recorded_start), Vec::new());
+    let [first, last] = namesake_start_range(own.recorded_start);
+    let mut tied = Vec::new();
     let lacks_bytes = CAUGHT_UP.read(rows, &())? != Some(BackfillPosition::All);
     for device in camera_spellings(&own.device) {
         let of_camera = scan::values_under_prefix(&index::ITEMS_BY_DEVICE, rows, &device)?;

@@ -25,7 +25,9 @@ pub(crate) fn protection_in_recording(
     for (id, member) in recording.iter() {
         said.extend(KEEPING.read(rows, &id)?.map(|row| (id, member, row)));
     }
-    let (mut restrictions, mut released_from, mut classes) = (Vec::new(), Vec::new(), Vec::new());
+    let mut restrictions = Vec::new();
+    let mut released_from = Vec::new();
+    let mut classes = Vec::new();
     for (id, source, row) in &said {
         // Only a decision about a copy of the source, or an item between it and this one, narrows what comes from it.
         let is_between = |other: &Member| other.copy_of == source.copy_of || other.kin < source.kin;
@@ -62,7 +64,8 @@ pub(super) fn protection_with_original(
     rows: &(impl Rows + ?Sized),
     item: ItemId,
 ) -> Result<RestrictionsAndClass, RowError> {
-    let (own, stored) = (keeping::read(rows, item)?, ITEMS.read(rows, &item)?);
+    let own = keeping::read(rows, item)?;
+    let stored = ITEMS.read(rows, &item)?;
     let is_removed = stored.is_none() && is_removed(rows, item)?;
     let source = stored.map(|row| derived::protection_source_item(rows, &row.description)).transpose()?.flatten();
     let original = source.map(|source| keeping::read(rows, source)).transpose()?.unwrap_or_default();

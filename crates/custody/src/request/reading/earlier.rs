@@ -85,7 +85,8 @@ fn check_stored_restrictions(
     recording_quarantine_refusal(rows, id)?.map_or(Ok(()), Err)?;
     let has_class = keeping::protection_in_effect(rows, id)?.class.is_some_and(|set| set.class != Class::Open);
     if has_class && matches!(way, ReadingRight::Duty) {
-        let (message, remedy) = (msg!("duty-view-classified"), msg!("hint-submit-view-request"));
+        let message = msg!("duty-view-classified");
+        let remedy = msg!("hint-submit-view-request");
         refuse!(ApprovalMissing, Rule::C5, message, remedy);
     }
     if !Rules::read(rows)?.tracks_item_status_and_holder_copies() {
@@ -93,7 +94,8 @@ fn check_stored_restrictions(
     }
     match (standing::reader_limit_of_item(rows, id)?, way) {
         (AllowedReaders::Secret(record), ReadingRight::Standing | ReadingRight::Duty) => {
-            let (message, remedy) = (msg!("item-is-secret", item = id, record), msg!("hint-request-restricted-item"));
+            let message = msg!("item-is-secret", item = id, record);
+            let remedy = msg!("hint-request-restricted-item");
             Err(Refusal::new(Reason::Restricted, Rule::B10, message, remedy).into())
         }
         (AllowedReaders::Secret(since), ReadingRight::Grant(row)) if !was_first_approved_after_record(row, since) => {

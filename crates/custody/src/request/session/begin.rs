@@ -125,10 +125,12 @@ pub(super) fn begin_under_grant(
 
 /// Only an executor's first view of each copy is listed. Such views spend no use, so nothing else would bound the list.
 fn note_masked_copy_check(decision: &mut Decision<'_>, mut row: RequestRow, item: ItemId) {
-    let (by, item) = (decision.calling_principal(), Some(item));
+    let by = decision.calling_principal();
+    let item = Some(item);
     let is_listed = row.checks.iter().any(|check| check.by == by && check.item == item);
     if decision.rules.lists_masked_copy_views() && !is_listed {
-        let (at, seq) = (decision.wall, decision.next_seq());
+        let at = decision.wall;
+        let seq = decision.next_seq();
         row.checks.push(RequestHistoryEntry { act: Act::ViewBegin, by, at, seq, item });
         request::write(decision.rows, &row);
     }
@@ -315,7 +317,8 @@ fn describe_reader_tie_to_item(
     row: &ItemRow,
     now: UnixMillis,
 ) -> Result<Option<String>, RowError> {
-    let (over, who) = (view.over, &reader.id);
+    let over = view.over;
+    let who = &reader.id;
     match over {
         Over::Unit | Over::Agency => Ok(Some(over.name().to_owned())),
         Over::OwnActivity => Ok(activity::find_own_activity_of_item(rows, who, item, row)?

@@ -96,7 +96,8 @@ fn viewable_without_request(
     reader: &PrincipalRow,
     asked: &BTreeSet<ItemId>,
 ) -> Result<Vec<ItemId>, Stop> {
-    let (mut items, mut first_refusal) = (Vec::new(), None);
+    let mut items = Vec::new();
+    let mut first_refusal = None;
     for item in asked {
         match check_previewable(decision, reader, *item) {
             Ok(()) => items.push(*item),

@@ -77,7 +77,8 @@ async fn sample_key_frames(file: &Arc<LocalFile>, (tracks, track): (&Tracks, &Tr
 async fn read_darkness_samples(decoder: Running, zero: Micros) -> Result<Vec<Sample>, Failure> {
     let mut decoder = decoder.with_low_priority();
     let mut lines = BufReader::new(decoder.take_output().take(OUTPUT_BYTES_MAX)).lines();
-    let (mut at_ms, mut samples) = (None, Vec::new());
+    let mut at_ms = None;
+    let mut samples = Vec::new();
     while let Some(line) = lines.next_line().await.map_err(launch_failure)? {
         if let Some(percent) = line.strip_prefix("lavfi.blackframe.pblack=") {
             let is_blank = percent.parse().is_ok_and(|percent: u32| percent >= DARK_PERCENT_MIN);

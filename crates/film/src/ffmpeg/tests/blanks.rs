@@ -49,11 +49,13 @@ async fn render_film_and_find_blanks(folder: &Path, name: &str, sources: &[&str]
 async fn find_blanks_in_encrypted_copy(plain: &Path) -> Found {
     let folder = tempfile::tempdir().expect("a folder");
     let [spooled, copy, key] = ["spooled", "copy", "key"].map(|name| folder.path().join(name));
-    let (key, mut facts) = (Key::create(&key).expect("a key"), MediaFacts::UNKNOWN);
+    let key = Key::create(&key).expect("a key");
+    let mut facts = MediaFacts::UNKNOWN;
     // Encrypting removes its source.
     std::fs::copy(plain, &spooled).expect("copies");
     key.encrypt_and_remove_plain(&spooled, &copy).expect("encrypts");
-    let (file, size_bytes) = (File::open(&copy).expect("opens"), copy.metadata().expect("is there").len());
+    let file = File::open(&copy).expect("opens");
+    let size_bytes = copy.metadata().expect("is there").len();
     // A check that fails leaves its list out.
     drop(Box::pin(blanks::detect_blanks(LocalFile { file, key: Some(key), size_bytes }, &mut facts)).await);
     let in_seconds = |one: &Pause| ((one.from_ms + 500) / 1000, (one.to_ms + 500) / 1000);
@@ -91,7 +93,8 @@ async fn films_with_few_key_frames_edit_lists_and_wrapping_clocks_are_checked_as
     const PLAIN: &str = "-preset ultrafast -sc_threshold 0 -pix_fmt yuv420p";
     let folder = tempfile::tempdir().expect("a folder");
     let dark = |when: &str| format!("testsrc=s=128x72:r=5:d=60,drawbox=c=black:t=fill:enable='{when}'");
-    let (middle, between_keys) = (dark("between(t,20,40)"), dark("between(mod(t,30),2,28)"));
+    let middle = dark("between(t,20,40)");
+    let between_keys = dark("between(mod(t,30),2,28)");
     let open = |keyint| format!("-pix_fmt yuv420p -x264-params open-gop=1:keyint={keyint}:scenecut=0:b-adapt=0");
     let films = [
         ("rare.mp4", [&between_keys, TONE], format!("{PLAIN} -g 150")),
@@ -136,7 +139,9 @@ async fn the_check_of_every_layout_agrees_with_a_full_decode_or_says_nothing() {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/layouts/make.py");
     assert!(Command::new("python3").arg("-B").arg(script).arg(folder.path()).status().expect("runs").success());
     std::fs::remove_file(folder.path().join("layouts.json")).expect("it is there");
-    let (mut count, mut seen, mut wrong) = (0, 0, Vec::new());
+    let mut count = 0;
+    let mut seen = 0;
+    let mut wrong = Vec::new();
     for entry in std::fs::read_dir(folder.path()).expect("lists") {
         let film = entry.expect("lists").path();
         let found = find_blanks_in_encrypted_copy(&film).await;

@@ -5,7 +5,8 @@ use super::*;
 
 #[tokio::test]
 async fn a_mute_reaches_into_a_long_frame_of_sound_whose_format_changes() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
     // Each frame lasts a second.
     let part = |rate: u32, from: u32| {
         run_ffmpeg(&format!(
@@ -14,7 +15,8 @@ async fn a_mute_reaches_into_a_long_frame_of_sound_whose_format_changes() {
     };
     for (resumes, stretch, muted_ms) in [(4, "1.6-2.4", 1600..2400), (10, "10.3-10.7", 10_300..10_700)] {
         let own = tempfile::tempdir_in(folder.path()).expect("a folder");
-        let (path, header_bytes) = (own.path().join("sound.flv"), 13);
+        let path = own.path().join("sound.flv");
+        let header_bytes = 13;
         std::fs::write(&path, [&part(11_025, 0)[..], &part(22_050, resumes)[header_bytes..]].concat()).expect("writes");
         let mask = Mask { muted: vec![stretch.parse().expect("a stretch")], ..Mask::default() };
 
@@ -50,7 +52,8 @@ async fn sound_that_resumes_in_another_format_is_heard_at_its_own_time() {
             ))
         };
         let folder = tempfile::tempdir().expect("a folder");
-        let (path, converted) = (folder.path().join("sound"), folder.path().join("converted.mp4"));
+        let path = folder.path().join("sound");
+        let converted = folder.path().join("converted.mp4");
         std::fs::write(&path, [&part(rates[0], 1)[..], &part(rates[1], 6)[header_bytes..]].concat()).expect("writes");
 
         let film = Film::open(&path, &item, TrackChoice::default()).await.expect("opens");
@@ -77,7 +80,8 @@ fn expected_silence_then_seconds(silent: usize, said: std::ops::Range<usize>) ->
 
 #[tokio::test]
 async fn copies_have_the_sound_that_begins_late_in_an_mpeg_stream() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
     let films = make_films_with_late_sound(folder.path());
     assert_eq!(films.len(), 3);
     for path in films {
@@ -96,7 +100,8 @@ async fn copies_have_the_sound_that_begins_late_in_an_mpeg_stream() {
             [1, 2, 3]
         );
 
-        let (muted, start) = (vec!["13.3-13.7".parse().expect("a stretch")], Some(Offset(10_000)));
+        let muted = vec!["13.3-13.7".parse().expect("a stretch")];
+        let start = Some(Offset(10_000));
         let mask = Mask { muted, start, end: Some(Offset(15_000)), ..Mask::default() };
         let masked = make(DerivationKind::Masked(&mask)).await;
         assert_eq!(seconds_encoded_in_sound(&masked.file), [None, None, Some(0), None, Some(2)], "{path:?}");
@@ -144,9 +149,11 @@ async fn the_player_names_a_late_sound_and_plays_it_from_shortly_before_it() {
 
 #[tokio::test]
 async fn a_picture_whose_first_key_frame_comes_late_is_played_and_copied() {
-    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let folder = tempfile::tempdir().expect("a folder");
+    let item = Item::default();
     make_films_with_late_sound(folder.path());
-    let (path, converted) = (folder.path().join("late-key-frame.ts"), folder.path().join("converted.mp4"));
+    let path = folder.path().join("late-key-frame.ts");
+    let converted = folder.path().join("converted.mp4");
     // The second that each picture says.
     let said =
         |file: &Path| edge_greys_per_second(file, 0).iter().map(|greys| (greys[0] - 30) / 25).collect::<Vec<_>>();

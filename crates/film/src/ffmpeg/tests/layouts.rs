@@ -67,9 +67,11 @@ fn find_faults_in_result(
 }
 
 async fn collect_faults_of_layout(layout: &Value, folder: &Path) -> Result<Vec<String>, Failure> {
-    let (path, item) = (folder.join(layout["name"].as_str().expect("a name")), Item::default());
+    let path = folder.join(layout["name"].as_str().expect("a name"));
+    let item = Item::default();
     let made = tempfile::tempdir().expect("a folder");
-    let (film, probed) = (Film::open(&path, &item, TrackChoice::default()).await?, probe(&path).await);
+    let film = Film::open(&path, &item, TrackChoice::default()).await?;
+    let probed = probe(&path).await;
     probed.check_convertible().await?;
     let count = |name: &str| usize::try_from(layout[name].as_u64().expect("a count")).expect("small");
     let playing = |all: &[Track]| all.iter().filter(|track| track.is_playable).count();
@@ -89,7 +91,8 @@ async fn collect_faults_of_layout(layout: &Value, folder: &Path) -> Result<Vec<S
     // ffmpeg 4.2 finds no length in a cut Dahua file, and rounds its last timestamp down.
     let until = film.streams.tracks.length.map_or(u32::MAX, |length| Offset::from_micros(length).0 + 1);
     let whole = 1000 * u32::from(end);
-    let (start, until) = (Offset(1000), Offset(if until == whole { whole - 1 } else { whole }));
+    let start = Offset(1000);
+    let until = Offset(if until == whole { whole - 1 } else { whole });
     let mask = Mask { boxes, muted: vec!["2.3-2.7".parse().expect("a stretch")], start: Some(start), end: Some(until) };
     for (work, shown) in [
         (DerivationKind::Clip(Offset(1100), until), 1..end),
@@ -120,7 +123,8 @@ async fn what_real_recorders_write_plays_clips_and_masks_or_names_what_is_left_o
     let layouts = std::fs::read(folder.path().join("layouts.json")).expect("reads");
     // Parts of the names of those that the chosen ffmpeg must refuse, with the remedy.
     let refused = std::env::var("REFUSED_LAYOUTS").unwrap_or_default();
-    let (mut count, mut wrong) = (0, Vec::new());
+    let mut count = 0;
+    let mut wrong = Vec::new();
     for layout in serde_json::from_slice::<Vec<Value>>(&layouts).expect("JSON") {
         let name = layout["name"].as_str().expect("a name");
         if HARDEST.iter().any(|part| name.contains(part)) || std::env::var_os("ALL_LAYOUTS").is_some() {

@@ -24,12 +24,14 @@ pub(super) async fn build_set_kind_command(caller: &Caller, asked: SetKindReques
 
 pub(super) fn plan_kind_change(look: &ReadContext<'_>, asked: PlanKindRequest) -> Result<PlanKindResponse, Stop> {
     rules::require_version_in_force(rules::version_in_force(look.rows)?, kinds::FIRST_RULES)?;
-    let (order, mut changed) = (parse_kind_command(asked)?, Overlay::new(look.rows));
+    let order = parse_kind_command(asked)?;
+    let mut changed = Overlay::new(look.rows);
     let hindrance = refusal_from_live_state(look.node, look.rows, &order)?;
     if let Some(refusal) = machine::change_node_kinds(&mut changed, &order)?.err().or(hindrance) {
         return Ok(refusing!(refusal, PlanKindResponse { ..PlanKindResponse::default() }));
     }
-    let (before, after) = (read::nodes(look.rows)?, read::nodes(&changed)?);
+    let before = read::nodes(look.rows)?;
+    let after = read::nodes(&changed)?;
     let mut districts = BTreeMap::new();
     for row in after.iter().filter(|row| row.state != NodeState::Removed) {
         let empty = || DistrictKinds { district: row.district.to_string(), ..DistrictKinds::default() };
@@ -123,11 +125,13 @@ fn refusal_from_live_state(node: &Node, rows: &dyn Rows, order: &SetKind) -> Res
         false => raft.members.addresses.contains_key(&row.id),
     };
     if let Some(row) = changing.iter().find(is_counted_on) {
-        let (message, remedy) = (msg!("node-membership-changing", node = row.id), msg!("hint-await-membership"));
+        let message = msg!("node-membership-changing", node = row.id);
+        let remedy = msg!("hint-await-membership");
         return Ok(Some(Refusal::new(Reason::WrongState, Rule::C3, message, remedy)));
     }
     if !order.storage {
-        let (used_bytes, now) = (node.room.used_bytes(), node.boottime_ms());
+        let used_bytes = node.room.used_bytes();
+        let now = node.boottime_ms();
         let room = |id| node.beats.fresh_answer(id, now)?.catalogue_room_bytes;
         return Ok(changing.iter().find_map(|row| refusal_if_no_catalogue_room(row.id, room(row.id)?, used_bytes)));
     }
@@ -143,8 +147,8 @@ fn refusal_from_live_state(node: &Node, rows: &dyn Rows, order: &SetKind) -> Res
 fn refusal_if_no_catalogue_room(node: NodeId, free_bytes: u64, catalogue_bytes: u64) -> Option<Refusal> {
     let needed_bytes = catalogue_bytes.saturating_add(limits::METADATA_ROOM_FOR_UPLOADS);
     let [free, needed] = [free_bytes, needed_bytes].map(format_short_size);
-    let (message, remedy) =
-        (msg!("node-lacks-catalogue-room", node, free, needed), msg!("hint-for-metadata-space-low"));
+    let message = msg!("node-lacks-catalogue-room", node, free, needed);
+    let remedy = msg!("hint-for-metadata-space-low");
     (free_bytes < needed_bytes).then(|| Refusal::new(Reason::WrongState, Rule::C3, message, remedy))
 }
 

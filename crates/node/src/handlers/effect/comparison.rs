@@ -86,8 +86,8 @@ impl<'a> Comparison<'a> {
         let Some((old, row)) = ITEMS.read(self.before.rows, &id)?.zip(ITEMS.read(self.after.rows, &id)?) else {
             return Ok(None);
         };
-        let (before, after) =
-            (self.item_protection(&self.before, id, &old)?, self.item_protection(&self.after, id, &row)?);
+        let before = self.item_protection(&self.before, id, &old)?;
+        let after = self.item_protection(&self.after, id, &row)?;
         let openings = self.describe_opened_access(&before, &after);
         let has_ended = |was: &KeptUntil| after.reasons.iter().all(|is| is.by.root_reason() != was.by.root_reason());
         let ended_reasons: Vec<_> = before.reasons.into_iter().filter(has_ended).collect();
@@ -106,9 +106,10 @@ impl<'a> Comparison<'a> {
     }
 
     fn item_protection(&self, state: &State<'_>, id: ItemId, row: &ItemRow) -> Result<Protection, Stop> {
-        let (rows, mut reasons) = (state.rows, state.keepers.for_item(id, row)?);
-        let (until, is_due) =
-            (retention::effective_until(&reasons), retention::is_due_for_disposal(&reasons, self.now));
+        let rows = state.rows;
+        let mut reasons = state.keepers.for_item(id, row)?;
+        let until = retention::effective_until(&reasons);
+        let is_due = retention::is_due_for_disposal(&reasons, self.now);
         reasons.retain(|one| one.until.is_none_or(|until| self.now < until));
         reasons.sort_by_key(|one| Reverse((one.by.hold_id().is_some(), one.until.is_none(), one.until)));
         let said = keeping::protection_in_effect(rows, id)?;
@@ -172,7 +173,8 @@ impl Loosening {
 
     /// In the words that this reader may see. What remains is told as it will be in the rows `after`.
     pub(super) fn describe_for_reader(&self, look: &ReadContext<'_>, after: &dyn Rows) -> Result<ItemEffect, Stop> {
-        let (mut changes, mut remains) = (self.openings.clone(), Vec::new());
+        let mut changes = self.openings.clone();
+        let mut remains = Vec::new();
         // The release is not refused, because it is the only remedy against a disk that lies about an erasure.
         if self.row.was_erased_before_restore() && !self.after.is_quarantined {
             changes.push(msg!("effect-erased-stays-unreadable"));

@@ -49,7 +49,8 @@ pub(super) fn with_rows_after_dry_run<T>(
         return then(None).map(Some);
     }
 
-    let (mut rows, mut waits) = (Overlay::new(second.rows()), next.is_some());
+    let mut rows = Overlay::new(second.rows());
+    let mut waits = next.is_some();
     if let Answer::Correction(id, _) = answer {
         skip_correction_waiting_time(&mut rows, id)?;
         waits = true;
@@ -64,8 +65,8 @@ pub(super) fn register_placeholder_person(
     roles: &[Role],
     unit: Option<UnitId>,
 ) -> PrincipalRow {
-    let (id, key) =
-        (random_name(look).parse().expect("an id is a name"), KeyHash::new(look.node.system.random_bytes()));
+    let id = random_name(look).parse().expect("an id is a name");
+    let key = KeyHash::new(look.node.system.random_bytes());
     let row = PrincipalRow { id, key, roles: roles.to_vec(), unit, ..look.principal.clone() };
     PRINCIPALS.write(rows, &row.id, &row);
     PRINCIPALS_BY_KEY.write(rows, &row.key, &row.id);
@@ -125,7 +126,8 @@ fn second_approval_command(rows: &dyn Rows, first: &Command, answer: &Answer) ->
 
 /// The clock stays where it is, so that only the correction makes a difference.
 fn skip_correction_waiting_time(rows: &mut Overlay<'_>, id: CorrectionId) -> Result<(), Stop> {
-    let (mut row, t) = (correction::read(&*rows, id)?, clock::read(&*rows)?.t);
+    let mut row = correction::read(&*rows, id)?;
+    let t = clock::read(&*rows)?.t;
     row.approved.iter_mut().for_each(|approved| approved.in_force = t);
     CORRECTIONS.write(rows, &newest_first_key(id.0), &row);
     Ok(())

@@ -31,7 +31,8 @@ pub(super) fn hold_coverage(look: &ReadContext<'_>, hold: &HoldRow) -> Result<Co
     concerned.add_hold_items(hold)?;
     concerned.add_related_papers()?;
     coverage.items_cut = concerned.is_cut;
-    let (keepers, deadline) = (ReasonsToKeep::load(look.rows)?, Instant::now() + STEP_MAX);
+    let keepers = ReasonsToKeep::load(look.rows)?;
+    let deadline = Instant::now() + STEP_MAX;
     for id in concerned.items {
         if Instant::now() >= deadline {
             coverage.items_cut = true;
@@ -52,7 +53,8 @@ pub(super) fn hold_coverage(look: &ReadContext<'_>, hold: &HoldRow) -> Result<Co
 
 /// Also says whether there may be more. A long list of items is placed in parts, which all have the same letter.
 fn find_widenings_in_ledger(rows: &dyn Rows, hold: &HoldRow) -> Result<(Vec<Widening>, bool), Stop> {
-    let (mut found, mut said) = (Vec::new(), BTreeSet::from([(hold.document.clone(), hold.reason.clone())]));
+    let mut found = Vec::new();
+    let mut said = BTreeSet::from([(hold.document.clone(), hold.reason.clone())]);
     let deadline = Instant::now() + STEP_MAX;
     for seq in hold.seq.0 + 1..tree::size(rows)? {
         if found.len() == WIDENINGS_MAX || Instant::now() >= deadline {

@@ -65,7 +65,8 @@ fn add_repeated_refusal_entries(look: &ReadContext<'_>, inbox: &mut Inbox) -> Re
     for (person, found) in refused.into_iter().filter(|(_, found)| found.len() >= REFUSALS_MIN) {
         let unit = access::read_principal(look.rows, &person)?.and_then(|row| row.unit);
         if access::check_rights_over_unit_or_agency(&look.principal, unit.as_ref()).is_ok() {
-            let (text, (seq, at)) = (found.len().to_string(), found[0]);
+            let text = found.len().to_string();
+            let (seq, at) = found[0];
             let entry = Entry { text, unit, roles: vec![Role::Auditor], ..Entry::new(Kind::CheckRefusals, &person) };
             inbox.entries.push(Entry { since: Some(at), seq: Some(seq), ..entry });
         }

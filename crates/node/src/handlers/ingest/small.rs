@@ -24,8 +24,10 @@ pub(super) async fn ingest_batch(
     caller: Caller,
     asked: IngestOriginalsRequest,
 ) -> Result<IngestOriginalsResponse, Stop> {
-    let (count, bytes) = (asked.originals.len(), asked.originals.iter().map(|one| one.data.len()).sum::<usize>());
-    let (count_max, bytes_max) = (limits::ORIGINALS_PER_CALL_MAX, limits::ORIGINALS_BYTES_MAX);
+    let count = asked.originals.len();
+    let bytes = asked.originals.iter().map(|one| one.data.len()).sum::<usize>();
+    let count_max = limits::ORIGINALS_PER_CALL_MAX;
+    let bytes_max = limits::ORIGINALS_BYTES_MAX;
     if !(1..=count_max).contains(&count) || bytes > bytes_max {
         return Err(Refusal::invalid(msg!("originals-do-not-fit-call", count, bytes, count_max, bytes_max)).into());
     }
@@ -41,7 +43,8 @@ async fn ingest_originals(
     asked: Vec<IngestOriginalRequest>,
 ) -> Result<Vec<Result<IngestOriginalResponse, Refusal>>, Stop> {
     let hashed = HashedBytes::hash_all(asked.iter().map(|one| one.data.clone()).collect()).await;
-    let (mut originals, mut parsed) = (Vec::new(), Vec::new());
+    let mut originals = Vec::new();
+    let mut parsed = Vec::new();
     for (asked, bytes) in asked.into_iter().zip(hashed) {
         parsed.push(parse_small_original(caller, asked, bytes).await.map(|original| originals.push(original)));
     }
@@ -52,7 +55,8 @@ async fn ingest_originals(
     let seals: Vec<_> = outcomes.iter().flatten().map(|sealed| sealed.seq).collect();
     let mut receipts = caller.engine().wait_for_receipts(&seals, RECEIPTS_BYTES_MAX).await?.into_iter();
     let mut answers = outcomes.into_iter().zip(originals).map(|(sealed, original)| {
-        let (sealed, end) = (sealed?, original.bytes.size_and_digests());
+        let sealed = sealed?;
+        let end = original.bytes.size_and_digests();
         metrics::count_seal();
         Ok(IngestOriginalResponse {
             item_id: sealed.item.into(),
@@ -89,7 +93,8 @@ fn idempotency_for_original(
     asked: &mut IngestOriginalRequest,
     bytes: &HashedBytes,
 ) -> Result<Idempotency, Refusal> {
-    let (key, rows) = (std::mem::take(&mut asked.idempotency_key), caller.local_rows()?);
+    let key = std::mem::take(&mut asked.idempotency_key);
+    let rows = caller.local_rows()?;
     let originals = vec![IngestOriginalRequest { data: bytes.size_and_digests().sha256.into(), ..asked.clone() }];
     let short = caller.idempotency_of_part(&key, &IngestOriginalsRequest { originals })?;
     let before = stored_outcome_for_retry(&*rows, &caller.actor(), &short).map_err(internal_refusal)?;

@@ -39,7 +39,8 @@ pub(super) const DRAFTS: Drafts = &[
         }
     }),
     (Act::ActivityPhase, |it| {
-        let (name, place) = (placeholder_text(), placeholder_text());
+        let name = placeholder_text();
+        let place = placeholder_text();
         it.dry_run_command(AddPhase {
             activity: parse_activity_id(it)?,
             name,
@@ -70,7 +71,8 @@ pub(super) const DRAFTS: Drafts = &[
     }),
     (Act::ActivityAttach, |it| {
         it.check_items_not_quarantined()?;
-        let (activity, detach) = (parse_activity_id(it)?, it.is_detail_equal_to("detach")?.then(placeholder_text));
+        let activity = parse_activity_id(it)?;
+        let detach = it.is_detail_equal_to("detach")?.then(placeholder_text);
         it.try_each_item(|item| AttachItem {
             activity: activity.clone(),
             item,
@@ -80,7 +82,9 @@ pub(super) const DRAFTS: Drafts = &[
         })
     }),
     (Act::ActivityInterruption, |it| {
-        let (activity, from, to) = (parse_activity_id(it)?, it.now.plus_ms(-1), it.now);
+        let activity = parse_activity_id(it)?;
+        let from = it.now.plus_ms(-1);
+        let to = it.now;
         let (text, voice_note, statement, reported_to, kept_by, cause) = Default::default();
         let record =
             RecordInterruption { activity, from, to, text, voice_note, statement, reported_to, kept_by, cause };
@@ -88,7 +92,9 @@ pub(super) const DRAFTS: Drafts = &[
     }),
     (Act::ActivityExempt, try_record_exemption),
     (Act::ActivityFile, |it| {
-        let (activity, of, number) = (parse_activity_id(it)?, StatementSubject::Interruption, it.require_record_seq()?);
+        let activity = parse_activity_id(it)?;
+        let of = StatementSubject::Interruption;
+        let number = it.require_record_seq()?;
         treat_not_found_as_undecided(it.dry_run_command(FileStatement {
             activity,
             of,
@@ -143,7 +149,8 @@ pub(super) const DRAFTS: Drafts = &[
     }),
     (Act::DeviceConfirmFault, |it| it.dry_run_command(ConfirmFault { device: parse_device_id(it)? })),
     (Act::DeviceRepair, |it| {
-        let (repairer, explanation) = (placeholder_text(), placeholder_text());
+        let repairer = placeholder_text();
+        let explanation = placeholder_text();
         it.dry_run_command(SendToRepair { device: parse_device_id(it)?, repairer, un_ingested: Some(0), explanation })
     }),
     (Act::DeviceRestore, |it| {
@@ -155,7 +162,9 @@ pub(super) const DRAFTS: Drafts = &[
         it.dry_run_command(DockDevice { device: parse_device_id(it)?, docking })
     }),
     (Act::DeviceCorrect, |it| {
-        let (field, value, reason) = (placeholder_text(), placeholder_text(), placeholder_text());
+        let field = placeholder_text();
+        let value = placeholder_text();
+        let reason = placeholder_text();
         it.dry_run_command(CorrectEntry {
             device: parse_device_id(it)?,
             entry: it.require_record_seq()?.0,
@@ -167,7 +176,8 @@ pub(super) const DRAFTS: Drafts = &[
     (Act::DeviceNumber, |it| it.dry_run_command(NumberDevice { device: parse_device_id(it)?, numbers: Vec::new() })),
     (Act::DeviceMove, |it| {
         let device = parse_device_id(it)?;
-        let (own, mut units) = (DEVICES.read(it.rows, &device)?.map(|row| row.unit), it.all_units()?);
+        let own = DEVICES.read(it.rows, &device)?.map(|row| row.unit);
+        let mut units = it.all_units()?;
         units.sort_by_key(|unit| Some(&unit.id) == own.as_ref());
         try_until_one_allowed(units, |unit| {
             it.dry_run_command(MoveDevice {
@@ -179,7 +189,9 @@ pub(super) const DRAFTS: Drafts = &[
         })
     }),
     (Act::SecretSealDevice, |it| {
-        let (envelope, found_by, reason) = (placeholder_text(), it.who.id.clone(), placeholder_text());
+        let envelope = placeholder_text();
+        let found_by = it.who.id.clone();
+        let reason = placeholder_text();
         it.dry_run_command(SealDevice { device: parse_device_id(it)?, envelope, found_by, reason, activity: None })
     }),
     (Act::DrawRecord, |it| check_may_inspect_some_unit(it, Act::DrawRecord)),
@@ -192,7 +204,8 @@ pub(super) const DRAFTS: Drafts = &[
     (Act::InspectionResult, try_record_result),
     (Act::ReportIssue, try_issue_report),
     (Act::InspectionRectify, |it| {
-        let (of, item) = (parse_inspection_id(it)?, it.require_single_item()?);
+        let of = parse_inspection_id(it)?;
+        let item = it.require_single_item()?;
         it.dry_run_command(AnswerRectification { of, item, entry: it.require_record_seq()?, done: placeholder_text() })
     }),
     (Act::ConsequenceEnter, |it| {
@@ -274,7 +287,8 @@ fn parse_inspection_id(it: &Trial<'_>) -> Result<InspectionId, Stop> {
 }
 
 fn try_record_result(it: &Trial<'_>) -> Result<(), Stop> {
-    let (of, item) = (parse_inspection_id(it)?, it.require_single_item()?);
+    let of = parse_inspection_id(it)?;
+    let item = it.require_single_item()?;
     let (_, row) = newest_profile(it.rows, &item::read_sealed(it.rows, item)?.retention.profile)?;
     let heads = row.profile.inspection.iter().flat_map(|inspection| &inspection.heads);
     it.dry_run_command(Box::new(RecordResult {
@@ -291,7 +305,8 @@ fn try_record_result(it: &Trial<'_>) -> Result<(), Stop> {
 
 /// The month is not counted, so whether an issued report has anything to correct stays open.
 fn try_issue_report(it: &Trial<'_>) -> Result<(), Stop> {
-    let (month, unit) = (Month::parse(&it.parse_public_object_id::<String>()?)?.start(), it.who.unit.clone());
+    let month = Month::parse(&it.parse_public_object_id::<String>()?)?.start();
+    let unit = it.who.unit.clone();
     match it.dry_run_command(IssueReport { month, unit, lines: Vec::new(), corrects: None, reason: String::new() }) {
         Err(Stop::Refused(refusal)) if refusal.reason == Reason::AlreadyExists => Err(undecided_refusal()),
         decided => decided,

@@ -51,7 +51,8 @@ pub(super) const DRAFTS: Drafts = &[
         })
     }),
     (Act::ItemCorrect, |it| {
-        let (start, end) = (Some(it.now), Some(it.now));
+        let start = Some(it.now);
+        let end = Some(it.now);
         it.try_each_item(|item| CorrectItem {
             item,
             start,
@@ -94,7 +95,8 @@ pub(super) const DRAFTS: Drafts = &[
         })
     }),
     (Act::CaseOffer, |it| {
-        let (row, mut units) = (case::read(it.rows, &parse_case_id(it)?)?, it.all_units()?);
+        let row = case::read(it.rows, &parse_case_id(it)?)?;
+        let mut units = it.all_units()?;
         units.sort_by_key(|unit| unit.id == row.unit);
         try_until_one_allowed(units, |unit| {
             it.dry_run_command(OfferCase {
@@ -118,7 +120,8 @@ pub(super) const DRAFTS: Drafts = &[
     }),
     (Act::CorrectionPropose, |it| {
         if !it.has_object() {
-            let (item, record) = (it.require_single_item()?, RecordSeq(it.parse_detail()?));
+            let item = it.require_single_item()?;
+            let record = RecordSeq(it.parse_detail()?);
             let mistakes = [Mistake::Extension(item, record), Mistake::Trigger(item, record)];
             return try_until_one_allowed(mistakes, |mistake| {
                 it.dry_run_command(ProposeCorrection { mistake, reason: placeholder_text() })
@@ -147,7 +150,8 @@ pub(super) const DRAFTS: Drafts = &[
         it.dry_run_command(WithdrawDisposal { batch: parse_batch_id(it)?, reason: placeholder_text() })
     }),
     (Act::DisposalExecute, |it| {
-        let (batch, supervisors) = (parse_batch_id(it)?, placeholder_supervisors(it)?);
+        let batch = parse_batch_id(it)?;
+        let supervisors = placeholder_supervisors(it)?;
         let execute = ExecuteDisposal { batch, supervisors, disks: Vec::new(), replicas: Vec::new() };
         treat_not_found_as_undecided(it.dry_run_command(Box::new(execute)))
     }),
@@ -180,7 +184,8 @@ pub(super) const DRAFTS: Drafts = &[
         try_removal_step(it, RemovalStep::DestroyCopy(it.require_record_seq()?.0, it.now, placeholder_text()))
     }),
     (Act::SecretExecute, |it| {
-        let (removal, supervisors) = (parse_removal_id(it)?, placeholder_supervisors(it)?);
+        let removal = parse_removal_id(it)?;
+        let supervisors = placeholder_supervisors(it)?;
         let (disks, replicas, copies) = Default::default();
         treat_not_found_as_undecided(it.dry_run_command(Box::new(ExecuteRemoval {
             removal,
@@ -226,7 +231,9 @@ fn try_place_hold(it: &Trial<'_>) -> Result<(), Stop> {
         true => HoldScope { cases: vec![parse_case_id(it)?], ..HoldScope::default() },
         false => HoldScope { items: it.require_items()?, ..HoldScope::default() },
     };
-    let (authority, document, reason) = (placeholder_text(), placeholder_text(), placeholder_text());
+    let authority = placeholder_text();
+    let document = placeholder_text();
+    let reason = placeholder_text();
     it.dry_run_command(Box::new(PlaceHold { hold: it.unused_name()?, authority, document, reason, scope }))
 }
 
@@ -253,7 +260,8 @@ fn try_removal_step(it: &Trial<'_>, step: RemovalStep) -> Result<(), Stop> {
 
 fn try_propose_removal(it: &Trial<'_>) -> Result<(), Stop> {
     let [organ, receiver, carrier, basis] = std::array::from_fn(|_| placeholder_text());
-    let (items, form) = (it.require_items()?, RemovalForm { organ, receiver, receiver_key: [0; 32], carrier, basis });
+    let items = it.require_items()?;
+    let form = RemovalForm { organ, receiver, receiver_key: [0; 32], carrier, basis };
     it.try_people_until_one_allowed(Act::SecretExecute.roles(), |executor| {
         it.dry_run_command(Box::new(ProposeRemoval {
             items: items.clone(),

@@ -43,7 +43,9 @@ impl<'a> Trial<'a> {
         rows: &'a dyn Rows,
         action: &'a Action,
     ) -> Result<Self, Stop> {
-        let (who, now, items) = (&look.principal, look.now()?, parse_item_ids(&action.item_ids)?);
+        let who = &look.principal;
+        let now = look.now()?;
+        let items = parse_item_ids(&action.item_ids)?;
         Ok(Self { look, rows, who, now, action, grant: Cell::default(), key, items, is_object_hidden: Cell::default() })
     }
 

@@ -18,7 +18,8 @@ use crate::handlers::prelude::*;
 
 /// The command, with the figures of the month and of the one before as they stand in one snapshot.
 pub(super) fn build_issue_command(look: &ReadContext<'_>, asked: IssueReportRequest) -> Result<IssueReport, Stop> {
-    let (month, unit) = (Month::parse(&asked.month)?, requested_or_own_unit(look, &asked.unit_id)?);
+    let month = Month::parse(&asked.month)?;
+    let unit = requested_or_own_unit(look, &asked.unit_id)?;
     let mut counts = BTreeMap::<_, [u64; 2]>::new();
     for (index, month) in [month, month.previous()?].into_iter().enumerate() {
         for ((unit, person, figure, _), count) in sum_figures_of_month(look, month, unit.as_ref())?.0 {
@@ -40,7 +41,8 @@ pub(super) fn build_issue_command(look: &ReadContext<'_>, asked: IssueReportRequ
 }
 
 pub(super) fn show(look: &ReadContext<'_>, asked: ShowReportRequest) -> Result<ShowReportResponse, Stop> {
-    let (month, unit) = (Month::parse(&asked.month)?, requested_or_own_unit(look, &asked.unit_id)?);
+    let month = Month::parse(&asked.month)?;
+    let unit = requested_or_own_unit(look, &asked.unit_id)?;
     let mut editions = issued::read_editions(look.rows, month)?;
     editions.retain(|edition| edition.unit.is_none() || edition.unit == unit);
     if look.principal.unit.is_some() {
@@ -83,7 +85,8 @@ fn requested_or_own_unit(look: &ReadContext<'_>, unit_id: &str) -> Result<Option
 fn sum_figures_of_month(look: &ReadContext<'_>, month: Month, unit: Option<&UnitId>) -> Result<Sums, Stop> {
     let period = Period::new(Some(month.start().0), Some(month.end().0))?;
     let fits = |one: &FigureEntry| unit.is_none() || one.unit.as_ref() == unit;
-    let (scope, mut sums) = (Scope { period: &period, unit, among: Among::All, fits: &fits }, Sums::default());
+    let scope = Scope { period: &period, unit, among: Among::All, fits: &fits };
+    let mut sums = Sums::default();
     let mut next = sums.add_next_page_of_figures(look, &scope, &[])?;
     while !next.is_empty() {
         next = sums.add_next_page_of_figures(look, &scope, &next)?;

@@ -37,7 +37,8 @@ impl Sums {
         scope: &Scope<'_>,
         token: &[u8],
     ) -> Result<Bytes, Stop> {
-        let (rows, now) = (look.rows, look.now()?);
+        let rows = look.rows;
+        let now = look.now()?;
         let first = match token {
             [] => token,
             [UNIT, unit @ ..] => unit,
@@ -65,8 +66,8 @@ impl Sums {
             }
             let mut next = Some(Bytes::new());
             while let Some(token) = next {
-                let (within, place) =
-                    ((scope.period, Some(unit), StartKind::Activities), Place::from_token(u32::MAX, &token)?);
+                let within = (scope.period, Some(unit), StartKind::Activities);
+                let place = Place::from_token(u32::MAX, &token)?;
                 (_, next) = walk::page_of_activities_and_items(look, within, place, |begun| {
                     looked += 1;
                     self.count_entries(scope, begun.read_figure_entries(rows, now)?);

@@ -23,8 +23,8 @@ pub(in crate::handlers) fn list_late_unassigned_recordings(
     look: &ReadContext<'_>,
     asked: &ListLateRequest,
 ) -> Result<ListLateResponse, Stop> {
-    let (unit, now) =
-        (parse_authorized_unit(look, &asked.unit_id)?.or_else(|| look.principal.unit.clone()), look.now()?);
+    let unit = parse_authorized_unit(look, &asked.unit_id)?.or_else(|| look.principal.unit.clone());
+    let now = look.now()?;
     let month = Some(asked.month.as_str()).filter(|month| !month.is_empty()).map(Month::parse).transpose()?;
     // What is due in a month may have begun in the one before.
     let from = month.map(Month::previous).transpose()?.map(|before| before.start().0);

@@ -60,7 +60,8 @@ impl Period {
     pub(super) fn find_last_record_seq(&self, rows: &dyn Rows) -> Result<RecordSeq, RowError> {
         let last = tree::size(rows)?.saturating_sub(1);
         let Some(to) = self.to else { return Ok(RecordSeq(last)) };
-        let (mut low, mut high) = (0, last);
+        let mut low = 0;
+        let mut high = last;
         while low < high {
             let middle = low + (high - low) / 2;
             let missing = || RowError::Corrupt { table: "leaves", detail: format!("leaf {middle} is missing") };
@@ -164,7 +165,8 @@ pub(super) fn page_of_fieldwork_and_records<M>(
     mut show: impl FnMut(Vec<FigureEntry>) -> Result<Vec<M>, Stop>,
     of_record: impl FnMut(RecordSeq, &Record) -> Result<Vec<M>, Stop>,
 ) -> Result<(Vec<M>, Bytes), Stop> {
-    let (rows, now) = (look.rows, look.now()?);
+    let rows = look.rows;
+    let now = look.now()?;
     match (place.resume_seq(), among) {
         (Some(seq), Among::All) => page_of_records(rows, period, seq, place.size, of_record),
         (Some(seq), Among::Incidents) => {
@@ -291,7 +293,8 @@ impl Scan<'_> {
         table: &Table<(UnitId, u64), V>,
         mut show: impl FnMut(V, &mut usize) -> Result<Option<Vec<M>>, Stop>,
     ) -> Result<(Vec<M>, Option<Vec<u8>>), Stop> {
-        let (mut shown, mut looked) = (Vec::new(), 0);
+        let mut shown = Vec::new();
+        let mut looked = 0;
         for unit in requested_or_all_visible_units(look, self.unit)? {
             let within = unit.to_bytes();
             // Skip the units that earlier pages have finished.
@@ -427,7 +430,8 @@ mod tests {
             let day = |day: Option<i64>| day.map(|day| UnixMillis(day * DAY_MS));
             let period = Period { from: day(from), to: day(to) };
             for size in [1, 4, 100] {
-                let (mut found, mut next) = (Vec::new(), period.find_last_record_seq(&rows).expect("reads"));
+                let mut found = Vec::new();
+                let mut next = period.find_last_record_seq(&rows).expect("reads");
                 loop {
                     let show = |seq: RecordSeq, _: &Record| Ok(vec![seq.0]);
                     let (page, token) = page_of_records(&rows, &period, next, size, show).expect("reads");

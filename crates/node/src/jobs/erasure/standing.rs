@@ -140,13 +140,15 @@ mod tests {
             ("a disk that has never reported", 9, None, None, None),
             ("a new disk", 0, None, None, Some(2)),
         ] {
-            let (mut rows, disk) = (MemoryRows::default(), DiskId::new([1; 16]));
+            let mut rows = MemoryRows::default();
+            let disk = DiskId::new([1; 16]);
             for number in 1..=3 {
                 let order = EraseOrderRow { batch: None, list: list(number), removal: None };
                 ERASE_ORDERS.write(&mut rows, &RecordSeq(number.into()), &order);
             }
             followed.iter().for_each(|seq| erasure::DISK_PROGRESS.write(&mut rows, &disk, &RecordSeq(*seq)));
-            let (path, state) = ("disk".into(), DiskState::InService);
+            let path = "disk".into();
+            let state = DiskState::InService;
             let (missing_segments, waiting) = Default::default();
             let stat = DiskStat {
                 disk,

@@ -138,7 +138,8 @@ fn state_after_head<M: Carrier>(head: &[u8]) -> Option<At> {
 fn parse_piece_offset_field<M: Carrier>(mut fields: &[u8], data_bytes: usize) -> Option<u64> {
     // A key, its number, and how many bytes of the message follow them.
     let mut next = || {
-        let (key, number) = (encoding::decode_key(&mut fields).ok()?, encoding::decode_varint(&mut fields).ok()?);
+        let key = encoding::decode_key(&mut fields).ok()?;
+        let number = encoding::decode_varint(&mut fields).ok()?;
         Some((key, number, (fields.len() + data_bytes) as u64))
     };
     if let Some(outer) = M::OUTER_FIELD {

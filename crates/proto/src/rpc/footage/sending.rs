@@ -59,7 +59,8 @@ fn encode_fields_before_footage<M: Carrier>(offset_bytes: u64, data_bytes: usize
         encoding::encode_key(field, WireType::LengthDelimited, buffer);
         encoding::encode_varint(bytes as u64, buffer);
     };
-    let (mut outer, mut inner) = (Vec::new(), Vec::new());
+    let mut outer = Vec::new();
+    let mut inner = Vec::new();
     if offset_bytes != 0 {
         encoding::uint64::encode(OFFSET_FIELD, &offset_bytes, &mut inner);
     }

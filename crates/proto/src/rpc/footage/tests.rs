@@ -86,7 +86,8 @@ fn a_message_is_taken_from_its_sender_only_when_the_one_before_has_gone() {
 
 #[test]
 fn frames_may_end_anywhere() {
-    let (data, header) = (sample_footage(40_005), UploadRequest { part: Some(Part::Header(UploadHeader::default())) });
+    let data = sample_footage(40_005);
+    let header = UploadRequest { part: Some(Part::Header(UploadHeader::default())) };
     let pieces =
         [0..20_000, 20_000..20_005, 20_005..40_005].map(|at| UploadRequest::of(at.start as u64, data.slice(at)));
     let others = [header, UploadRequest::default()];
@@ -108,7 +109,8 @@ fn frames_may_end_anywhere() {
 #[test]
 fn an_unusual_or_damaged_message_means_what_it_does_in_any_other_call() {
     let usual = UploadRequest::of(300, sample_footage(20_000)).encode_to_vec();
-    let (later_offset, unknown) = (UploadRequest::of(9, Bytes::new()).encode_to_vec(), [0x78, 1]);
+    let later_offset = UploadRequest::of(9, Bytes::new()).encode_to_vec();
+    let unknown = [0x78, 1];
     let mut messages =
         [[&usual[..], &later_offset], [&usual, &unknown], [&unknown, &usual]].map(|it| it.concat()).to_vec();
     for bit in 0..12 * 8 {

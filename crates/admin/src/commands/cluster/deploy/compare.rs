@@ -107,7 +107,8 @@ impl<'a> Comparison<'a> {
         config: &RawConfig,
         known: Option<&ClusterView>,
     ) -> Vec<Message> {
-        let (id, mut said) = (NodeId(config.node_id), Vec::new());
+        let id = NodeId(config.node_id);
+        let mut said = Vec::new();
         let mut configured: BTreeSet<_> = config.disks.iter().map(|disk| disk.path.as_path()).collect();
         for path in node.disks.iter().filter(|path| !configured.remove(Path::new(path))) {
             let Some((_, marker)) = one.markers.iter().find(|(at, marker)| at == path && marker.node != id) else {
@@ -136,7 +137,8 @@ impl<'a> Comparison<'a> {
         known: &ClusterView,
         found: &[Found<'a>],
     ) -> Vec<Message> {
-        let (new, mut said) = (NodeId(config.node_id), Vec::new());
+        let new = NodeId(config.node_id);
+        let mut said = Vec::new();
         for here in known.nodes.iter().filter(|known| node.is_at(&known.address)) {
             let Some(old) = here.name.parse::<NodeId>().ok().filter(|old| *old != new) else {
                 if here.district != node.district.0.as_str() {

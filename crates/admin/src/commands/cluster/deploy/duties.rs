@@ -155,8 +155,8 @@ impl Duties {
     }
 
     fn add_for_rules_6_offices(&mut self, found: &Findings) {
-        let (stored, perhaps) =
-            (Applies::from_finding(found.has_items), Applies::unknown_unless_ruled_out(found.has_items));
+        let stored = Applies::from_finding(found.has_items);
+        let perhaps = Applies::unknown_unless_ruled_out(found.has_items);
         self.add_for_roles(&[Custodian], stored, msg!("duty-find-misfiled"));
         self.add_for_roles(&[Legal, Head, Inspector], stored, msg!("duty-report-figures"));
         self.add_for_roles(&[Secrecy, Legal, Custodian], Applies::Yes, msg!("duty-lift-restrictions"));
@@ -167,8 +167,8 @@ impl Duties {
     }
 
     fn add_for_rules_7(&mut self, found: &Findings) {
-        let (stored, perhaps) =
-            (Applies::from_finding(found.has_items), Applies::unknown_unless_ruled_out(found.has_items));
+        let stored = Applies::from_finding(found.has_items);
+        let perhaps = Applies::unknown_unless_ruled_out(found.has_items);
         self.add_for_roles(&[Archivist, Legal], stored, msg!("duty-disposals-wait"));
         self.add_for_roles(&[Legal, Secrecy, Custodian], Applies::Yes, msg!("duty-lower-classes"));
         self.add_for_roles(&[Legal, Secrecy, Custodian], perhaps, msg!("duty-decide-restrictions"));

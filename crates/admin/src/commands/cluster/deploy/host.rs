@@ -61,7 +61,8 @@ impl Host {
         let (reader, writer) = io::pipe().map_err(failed)?;
         std::thread::scope(|scope| {
             let writing = scope.spawn(|| write(writer));
-            let (printed, written) = (self.run_with_stdin(script, words, reader.into()), writing.join());
+            let printed = self.run_with_stdin(script, words, reader.into());
+            let written = writing.join();
             match written.expect("a panic ends the process") {
                 // The script has ended early, and says why.
                 Err(error) if error.kind() == io::ErrorKind::BrokenPipe && printed.is_err() => printed,

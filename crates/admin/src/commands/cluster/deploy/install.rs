@@ -28,7 +28,9 @@ pub(super) fn install_missing_packages(
     let nodes = inventory.nodes.iter().map(|node| (node.host(), false));
     let all: Vec<_> = nodes.chain(inventory.consoles.iter().map(|console| (console.host(), true))).collect();
     let looked = map_in_parallel(&all, |(host, _)| host.run_script(&[SYSTEM, IS_BARE].concat(), &[], None));
-    let (output, mut source, mut plan) = (globals.output(), Source::at(bundle), Vec::<(Host, Packages)>::new());
+    let output = globals.output();
+    let mut source = Source::at(bundle);
+    let mut plan = Vec::<(Host, Packages)>::new();
     for ((host, is_console), said) in all.into_iter().zip(looked) {
         let said = match said {
             // The survey names it.
@@ -47,7 +49,8 @@ pub(super) fn install_missing_packages(
         }
     }
     let Some((_, first)) = plan.first() else { return Ok(plan) };
-    let (version, own_version) = (first.release.to_string(), strongroom_node::version::version_text());
+    let version = first.release.to_string();
+    let own_version = strongroom_node::version::version_text();
     if version != own_version {
         return Err(Failure::failed(msg!("bundle-other-version", version, own_version)));
     }

@@ -120,7 +120,8 @@ impl<'a> Source<'a> {
         if self.digests.contains_key(file) {
             return Ok(());
         }
-        let (mut blake3, mut sha256) = (blake3::Hasher::new(), Sha256::new());
+        let mut blake3 = blake3::Hasher::new();
+        let mut sha256 = Sha256::new();
         let hashed = File::open(file).map(BufReader::new).and_then(|mut reader| {
             while let piece @ [_, ..] = reader.fill_buf()? {
                 blake3.update(piece);

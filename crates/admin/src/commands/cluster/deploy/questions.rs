@@ -36,7 +36,8 @@ pub(crate) struct Questions {
 
 impl Questions {
     pub(crate) fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (output, own_profile) = (globals.output(), self.to.with_extension("profile.toml"));
+        let output = globals.output();
+        let own_profile = self.to.with_extension("profile.toml");
         let mut written = [&self.to].into_iter().chain(self.profile.is_none().then_some(&own_profile));
         if let Some(path) = written.find(|path| path.exists()) {
             let message = msg!("path-already-exists", path = path.display());
@@ -104,8 +105,8 @@ fn ask_inventory(output: Output, profile: &Path) -> Result<String, Failure> {
         };
         let are_accounts = |all: &[String]| !all.is_empty() && all.iter().all(|account| account.contains('@'));
         for account in ask_until(question, are_accounts, msg!("inventory-account-lacks-host"))? {
-            let (name, ssh) =
-                (toml_string_value(account.split('@').next().unwrap_or_default()), toml_string_value(&account));
+            let name = toml_string_value(account.split('@').next().unwrap_or_default());
+            let ssh = toml_string_value(&account);
             people += &format!("    {{ name = {name}, roles = [\"{}\"],{unit} ssh = {ssh} }},\n", role.name());
         }
     }

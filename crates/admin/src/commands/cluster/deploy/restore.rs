@@ -72,7 +72,8 @@ pub(crate) struct Run {
 
 impl Run {
     pub(crate) async fn run(mut self, globals: &Globals) -> Result<(), Failure> {
-        let (output, inventory) = (globals.output(), Inventory::read(&self.inventory)?);
+        let output = globals.output();
+        let inventory = Inventory::read(&self.inventory)?;
         self.check_paths_and_reason()?;
         if let Some(bundle) = &self.bundle {
             let to_install = install::install_missing_packages(globals, &inventory, bundle, self.dry_run)?;

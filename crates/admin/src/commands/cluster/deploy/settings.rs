@@ -30,8 +30,8 @@ impl Settings {
     pub(super) fn merge_into_config(&self, config: &str) -> Result<(String, Vec<Message>), Failure> {
         let wrong = |error| Failure::failed(msg!("deploy-settings-unusable", error));
         let wanted: DocumentMut = toml::to_string(self).expect("texts and numbers").parse().expect("it is TOML");
-        let (mut config, mut changes) =
-            (config.parse::<DocumentMut>().map_err(|error| wrong(Message::english_prose(error)))?, Vec::new());
+        let mut config = config.parse::<DocumentMut>().map_err(|error| wrong(Message::english_prose(error)))?;
+        let mut changes = Vec::new();
         merge_tables(config.as_table_mut(), wanted.as_table(), &mut changes);
         let text = config.to_string();
         if !changes.is_empty() {

@@ -110,7 +110,9 @@ pub(super) fn survey_machines<'a>(
     lacking: &[&str],
 ) -> Result<(Vec<Found<'a>>, Vec<String>), Failure> {
     let parts = list_nodes_consoles_and_people(inventory);
-    let (mut found, mut unreached, mut count) = (Vec::new(), Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut unreached = Vec::new();
+    let mut count = 0;
     for (part, looked) in parts.iter().zip(map_in_parallel(&parts, |part| survey_part(inventory, *part, lacking))) {
         match looked {
             Ok(one) => found.push(one),
@@ -136,15 +138,16 @@ pub(super) fn survey_quietly(inventory: &Inventory) -> Vec<Found<'_>> {
 }
 
 fn list_nodes_consoles_and_people(inventory: &Inventory) -> Vec<Part<'_>> {
-    let (nodes, consoles) = (inventory.nodes.iter().map(Part::Node), inventory.consoles.iter().map(Part::Console));
+    let nodes = inventory.nodes.iter().map(Part::Node);
+    let consoles = inventory.consoles.iter().map(Part::Console);
     nodes.chain(consoles).chain(inventory.people.iter().map(Part::Person)).collect()
 }
 
 fn survey_part<'a>(inventory: &Inventory, part: Part<'a>, lacking: &[&str]) -> Result<Found<'a>, Vec<Failure>> {
     let (host, script, words) = match part {
         Part::Node(node) => {
-            let (disks, names) =
-                (node.disks.iter().map(String::as_str), inventory.nodes.iter().map(|node| node.address.as_str()));
+            let disks = node.disks.iter().map(String::as_str);
+            let names = inventory.nodes.iter().map(|node| node.address.as_str());
             (
                 node.host(),
                 [INSTALLED, ANY, SERVICE, NODE].concat(),
@@ -171,8 +174,8 @@ fn survey_part<'a>(inventory: &Inventory, part: Part<'a>, lacking: &[&str]) -> R
         ("version" | "no-file", _) if is_bare => None,
         ("version", "") => Some(msg!("deploy-not-installed")),
         ("version", said) => {
-            let (version, own_version) =
-                (said.trim_start_matches("strongroom "), strongroom_node::version::version_text());
+            let version = said.trim_start_matches("strongroom ");
+            let own_version = strongroom_node::version::version_text();
             (version != own_version).then(|| msg!("deploy-other-version", version, own_version))
         }
         ("time", time) if time.parse::<i64>().is_ok_and(|time| time.abs_diff(now) > CLOCK_APART_SECONDS_MAX) => {

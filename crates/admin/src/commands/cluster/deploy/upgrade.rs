@@ -58,14 +58,17 @@ type Machine<'a> = (Host, &'static str, Option<&'a Node>);
 
 impl Upgrade {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let (output, mut inventory, client) =
-            (globals.output(), Inventory::read(&self.inventory)?, globals.connect_client(UsualRole::Ops)?);
+        let output = globals.output();
+        let mut inventory = Inventory::read(&self.inventory)?;
+        let client = globals.connect_client(UsualRole::Ops)?;
         self.package.metadata().map_err(Failure::file_error_mapper("read", &self.package))?;
         adopt_cluster_addresses(&client, output, &mut inventory).await;
         let all = self.select_machines(&inventory)?;
         let look = [INSTALLED, SYSTEM, STATE].concat();
         let done = map_in_parallel(&all, |(host, service, _)| host.run_script(&look, &[service], None));
-        let (mut source, mut open, mut unreached) = (Source::at(&self.package), Vec::new(), Vec::new());
+        let mut source = Source::at(&self.package);
+        let mut open = Vec::new();
+        let mut unreached = Vec::new();
         let has_console = |host: &Host| inventory.consoles.iter().any(|console| console.host().name() == host.name());
         for (machine, said) in all.iter().zip(done) {
             match said {
@@ -91,7 +94,8 @@ impl Upgrade {
         let installed: Vec<_> =
             open.iter().map(|((host, ..), _, said)| (host.name(), Release::parse_version_output(said))).collect();
         let duties = self.check_package_and_find_duties(&client, output, &inventory, &release, &installed).await?;
-        let (from, to) = (|found: &Option<Release>| found.as_ref().map(Release::to_string), release.to_string());
+        let from = |found: &Option<Release>| found.as_ref().map(Release::to_string);
+        let to = release.to_string();
         let steps: Vec<_> = installed.iter().map(|(machine, found)| fields![machine, from: from(found), to]).collect();
         let machines: Vec<_> = installed.iter().map(|(machine, _)| machine).collect();
         let json = keys![machines, steps, left_out: unreached, duties: duties.json_cell()].to_json();
@@ -115,7 +119,8 @@ impl Upgrade {
             return output.print_json_or_text(&json, |_| {}).and_then(|()| require_no_skipped_machines(&unreached));
         }
         globals.ask_to_confirm(&output.lang.render(&msg!("confirm-upgrade")))?;
-        let (mut needed, mut is_whole) = (None, unreached.is_empty() && self.district.is_empty());
+        let mut needed = None;
+        let mut is_whole = unreached.is_empty() && self.district.is_empty();
         for (machine @ (host, _, node), packages, _) in open {
             // A console needs the nodes of its release.
             if needed.is_some() && node.is_none() {
@@ -156,7 +161,8 @@ impl Upgrade {
     fn select_machines<'a>(&self, inventory: &'a Inventory) -> Result<Vec<Machine<'a>>, Failure> {
         let known: BTreeSet<_> = inventory.nodes.iter().map(|node| &node.district.0).collect();
         if let Some(district) = self.district.iter().find(|named| !known.contains(named)) {
-            let (district, known) = (district.to_string(), Joint::Comma.join(known.iter().map(ToString::to_string)));
+            let district = district.to_string();
+            let known = Joint::Comma.join(known.iter().map(ToString::to_string));
             return Err(Failure::usage(msg!("upgrade-district-unknown", district, known)));
         }
         let is_all = self.district.is_empty();
@@ -274,7 +280,8 @@ async fn adopt_cluster_addresses(client: &Client, output: Output, inventory: &mu
         let is_own = |it: &DiskMarker| it.cluster == client.cluster() && has_line(&said, &format!("node {}", it.node));
         let name = said.lines().filter_map(read).find(is_own).map(|marker| marker.node.to_string());
         if let Some(known) = status.nodes.iter().find(|known| Some(&known.name) == name.as_ref()) {
-            let (listed, address) = (&node.address, &known.address);
+            let listed = &node.address;
+            let address = &known.address;
             output.warn(msg!("upgrade-node-known-otherwise", listed, node = known.name, address));
             node.adopt_cluster_address(address);
         }

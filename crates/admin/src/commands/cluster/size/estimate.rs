@@ -144,7 +144,8 @@ impl City {
         let spare_nodes = self.nodes - self.nodes.div_ceil(self.districts) >= self.scheme.total_shards();
         let assumed = Assumptions { repair_hours, spare_nodes, ..nines::USUAL };
         let lost = |span: usize| assumed.nines(self.scheme, span).map(|nines| 10_f64.powf(-nines));
-        let (narrowed, lost_as_written) = (self.fraction_spanning_fewer_districts(), lost(self.span)?);
+        let narrowed = self.fraction_spanning_fewer_districts();
+        let lost_as_written = lost(self.span)?;
         let lost_if_narrowed = if narrowed > 0.0 { lost(self.span - 1)? } else { 0.0 };
         Some(-((1.0 - narrowed) * lost_as_written + narrowed * lost_if_narrowed).log10())
     }

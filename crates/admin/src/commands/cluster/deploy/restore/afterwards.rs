@@ -31,7 +31,8 @@ pub(super) async fn finish_restore(
     (machines, file): (&[Machine<'_>], &RestoreFile),
     mut next_steps: Vec<Message>,
 ) -> Result<(), Failure> {
-    let (client, plan) = (globals.connect_client(UsualRole::Ops)?, &file.order.plan);
+    let client = globals.connect_client(UsualRole::Ops)?;
+    let plan = &file.order.plan;
     let status = await_leader(&client, machines, &plan.voters).await?;
     let is_known = |machine: &&Machine<'_>| status.nodes.iter().any(|node| node.name.parse().ok() == machine.node);
     let (known, later): (Vec<_>, Vec<_>) = machines.iter().partition(is_known);
@@ -63,7 +64,8 @@ pub(super) async fn finish_restore(
     next_steps.extend((!run.lost.is_empty() || !plan.machines.is_empty()).then(|| msg!("restore-next-remove-lost")));
     next_steps.push(msg!("restore-next-last-steps"));
 
-    let (status, voters) = (client.show_status().await?, cell::list(&plan.voters, cell::text));
+    let status = client.show_status().await?;
+    let voters = cell::list(&plan.voters, cell::text);
     let restored =
         fields![restored_from: plan.node, records: plan.size, records_missing: plan.missing_record_count(), voters];
     let json = restored.clone().followed_by(keys![concerns: status.concerns, next_steps]).to_json();
@@ -154,7 +156,8 @@ async fn await_orphan_search(
     running: &[NodeId],
     wait: Duration,
 ) -> Result<ListStraysResponse, Failure> {
-    let (began, mut told) = (Instant::now(), Vec::new());
+    let began = Instant::now();
+    let mut told = Vec::new();
     loop {
         let strays = client.ask(ListStraysRequest {}).await?;
         let searching = nodes_still_searching(&strays, running);

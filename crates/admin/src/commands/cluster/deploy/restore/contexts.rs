@@ -36,7 +36,9 @@ pub(super) fn update_contexts(
     inventory: &Inventory,
     (machines, file): (&[Machine<'_>], &RestoreFile),
 ) -> Result<Vec<Message>, Failure> {
-    let (plan, public, cluster) = (&file.order.plan, run.to.join("public"), file.cluster.to_string());
+    let plan = &file.order.plan;
+    let public = run.to.join("public");
+    let cluster = file.cluster.to_string();
     let access = if plan.machines.is_empty() {
         let voters = machines.iter().filter(|machine| machine.node.is_some_and(|node| plan.voters.contains(&node)));
         Access { cluster, endpoints: voters.filter_map(host_and_port).collect(), client_ca: None }
@@ -54,7 +56,8 @@ pub(super) fn update_contexts(
     });
     let left = others.iter().zip(given).filter(|(_, is_given)| !is_given).map(|(person, _)| &person.name.0);
     let left: Vec<_> = left.chain(inventory.consoles.iter().map(|console| &console.name.0)).collect();
-    let (names, endpoints) = (Joint::Comma.join(left.iter().map(ToString::to_string)), access.endpoints.join(" "));
+    let names = Joint::Comma.join(left.iter().map(ToString::to_string));
+    let endpoints = access.endpoints.join(" ");
     Ok(match access.client_ca {
         _ if left.is_empty() => Vec::new(),
         Some(_) => vec![msg!("restore-next-hand-out-public", names, path = public)],
@@ -63,7 +66,8 @@ pub(super) fn update_contexts(
 }
 
 fn host_and_port(machine: &Machine<'_>) -> Option<String> {
-    let (host, port) = (machine.name(), machine.port?);
+    let host = machine.name();
+    let port = machine.port?;
     Some(if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") })
 }
 

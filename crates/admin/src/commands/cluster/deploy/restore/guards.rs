@@ -51,7 +51,8 @@ pub(super) fn write_sources_file(run: &Run) -> Result<(), Failure> {
 
 /// Says that an earlier run's order goes on, and refuses options that it has not looked at.
 pub(super) fn require_same_sources(run: &Run, output: Output, file: &RestoreFile) -> Result<(), Failure> {
-    let (path, planned) = (&run.to, read_text(&run.to.join(SOURCES)).unwrap_or_default());
+    let path = &run.to;
+    let planned = read_text(&run.to.join(SOURCES)).unwrap_or_default();
     if source_options_text(run).lines().any(|line| !planned.lines().any(|known| known == line)) {
         let message = msg!("restore-order-has-other-sources", path);
         return Err(Failure::failed(message).or_hint(msg!("hint-restore-plan-anew", path)));

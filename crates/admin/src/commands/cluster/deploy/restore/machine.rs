@@ -100,7 +100,8 @@ pub(super) fn probe_machines(
     inventory: &Inventory,
     output: Output,
 ) -> Result<(Vec<Machine<'_>>, Vec<String>), Failure> {
-    let (mut machines, mut unreached) = (Vec::new(), Vec::new());
+    let mut machines = Vec::new();
+    let mut unreached = Vec::new();
     let said =
         map_in_parallel(&inventory.nodes, |entry| entry.host().run_script(&[INSTALLED, LOOK].concat(), &[], None));
     for (entry, said) in inventory.nodes.iter().zip(said) {

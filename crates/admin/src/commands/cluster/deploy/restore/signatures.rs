@@ -27,7 +27,8 @@ pub(super) async fn collect_signatures(
     path: &Path,
     wait: Duration,
 ) -> Result<RestoreFile, Failure> {
-    let (output, file) = (globals.output(), RestoreFile::read(path)?);
+    let output = globals.output();
+    let file = RestoreFile::read(path)?;
     if file.verify_signers().is_ok() {
         return Ok(file);
     }

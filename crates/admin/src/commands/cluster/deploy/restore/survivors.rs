@@ -77,7 +77,9 @@ fn survey_and_plan(run: &Run, globals: &Globals, machines: &[&Machine<'_>]) -> R
 
 /// Machines that had the key come first, then those that had a catalogue, and each from a new district if there is one.
 fn choose_voters<'a>(machines: &[&'a Machine<'a>]) -> Vec<&'a Machine<'a>> {
-    let (mut left, mut chosen, mut districts) = (machines.to_vec(), Vec::new(), BTreeSet::new());
+    let mut left = machines.to_vec();
+    let mut chosen = Vec::new();
+    let mut districts = BTreeSet::new();
     while chosen.len() < VOTERS {
         let rank = |it: &Machine<'_>| {
             (!it.entry.kind().serves_catalogue(), districts.contains(&it.entry.district.0), !it.has_key, it.node)
