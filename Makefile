@@ -229,7 +229,6 @@ bench: build ## what the path costs, stage by stage and end to end: make bench A
 	$(if $(ARGS),,@scripts/bootstrap.sh --bench)
 	$(SHIPPED) cargo build $(ALL) --release --bin strongroom-benches
 	"$(RELEASE)/strongroom-benches" $(ARGS)
-	$(if $(ARGS),,benches/hundred.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,benches/console.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,minio=$$(scripts/tools.sh minio-server) && benches/archive.py "$(RELEASE)/strongroom" "$$minio/bin/minio")
 	$(if $(ARGS),,minio=$$(scripts/tools.sh minio-server) && benches/minio.py "$(RELEASE)/strongroom" "$$minio/bin/minio")
