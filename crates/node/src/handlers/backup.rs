@@ -69,7 +69,8 @@ async fn stream_new_backup(caller: Caller, asked: TakeBackupRequest) -> Result<A
     caller.read_authorized(Act::BackupBegin, (), |_, ()| Ok(())).await?;
     let folder: IdempotencyKey = convert::parse_text("folder_id", &asked.folder_id)?;
     // A node without the backup key refuses before anything is recorded.
-    let (_, slot) = (node.catalog.backup_key()?, caller.edge.budget.claim_for_read(caller.key)?);
+    node.catalog.backup_key()?;
+    let slot = caller.edge.budget.claim_for_read(caller.key)?;
     // Without an idempotency key: a repeated call takes another copy, and so is another record.
     let begin = BeginBackup { folder: folder.clone(), place: asked.place, keep_ms: asked.keep_ms };
     node.catalog.submit(caller.actor(), Command::from(begin).into(), None).await?;
