@@ -130,9 +130,11 @@ fn start_filled_cluster(binary: &Path, scale: Scale, count: u64, folder: &Path) 
         Cluster::start_in_persistent_folder(folder, binary, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
     if is_new {
         make::load_items_into_cluster(&cluster, count, Ok)?;
-        for node in cluster.node_names().iter().filter(|_| scale == Scale::Quick) {
-            let file = cluster.file_path(&format!("nodes/{node}/node.toml"));
-            fs::write(&file, fs::read_to_string(&file)? + "\n[raft]\nsnapshot-after-entries = 200\n")?;
+        if scale == Scale::Quick {
+            for node in cluster.node_names().iter() {
+                let file = cluster.file_path(&format!("nodes/{node}/node.toml"));
+                fs::write(&file, fs::read_to_string(&file)? + "\n[raft]\nsnapshot-after-entries = 200\n")?;
+            }
         }
         fs::write(folder.join(MADE_FILE), count.to_string())?;
         cluster.start_nodes_until_healthy();

@@ -90,13 +90,16 @@ impl Job for Copier {
         let mut reads = stream::iter(chunks).map(|chunk| spawn_chunk_read(site, chunk)).buffered(READ_AHEAD).boxed();
         let mut began = Instant::now();
         while let Some((chunk, bytes)) = reads.next().await {
-            let Some(pieces) = bytes.filter(|_| !self.resting.contains_key(&chunk.item)) else {
-                self.resting.insert(chunk.item, Instant::now());
-                continue;
+            let pieces = match bytes {
+                Some(pieces) if !self.resting.contains_key(&chunk.item) => pieces,
+                _ => {
+                    self.resting.insert(chunk.item, Instant::now());
+                    continue;
+                }
             };
-            match extents.last_mut().filter(|_| items.last() == Some(&chunk.item)) {
-                Some(extent) => extent.chunks += 1,
-                None => {
+            match extents.last_mut() {
+                Some(extent) if items.last() == Some(&chunk.item) => extent.chunks += 1,
+                _ => {
                     items.push(chunk.item);
                     extents.push(PackExtent { pack: id, offset_bytes, first: chunk.index.0, chunks: 1 });
                 }

@@ -200,7 +200,10 @@ impl Names {
     pub(crate) fn parse_keys_erased_before_seq(&self, history: &HistoryId, name: &str) -> RecordSeq {
         let mut words = name.strip_prefix(&self.parts_prefix()).unwrap_or_default().split('-');
         let number = words.next().and_then(|clean| clean.parse().ok());
-        RecordSeq(number.filter(|_| words.nth(1).unwrap_or_default() == history.tag).unwrap_or(0))
+        match number {
+            Some(number) if words.nth(1).unwrap_or_default() == history.tag => RecordSeq(number),
+            _ => RecordSeq(0),
+        }
     }
 
     /// Reads a chunk from one extent, and verifies it against its name. None if it is missing or changed.

@@ -127,9 +127,12 @@ async fn run_job_loop(site: Arc<Site>, work: ArchiveJob, mut job: Box<dyn Job>) 
     loop {
         let members = (site.host.members)();
         let row = site.snapshot_and_row().ok().map(|(_, row)| row);
-        let Some(row) = row.filter(|_| !members.is_empty()) else {
-            tokio::time::sleep(IDLE).await;
-            continue;
+        let row = match row {
+            Some(row) if !members.is_empty() => row,
+            _ => {
+                tokio::time::sleep(IDLE).await;
+                continue;
+            }
         };
         let outcome = match own_share(&row, work, own, &members) {
             // An idle step would succeed without the target, and the node would get its share back.

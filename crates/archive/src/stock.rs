@@ -80,7 +80,9 @@ impl Sweep {
             (self.running, self.worked) = (Some(Cursor::default()), Duration::ZERO);
         }
         let began = Instant::now();
-        while let Some(cursor) = self.running.as_mut().filter(|_| began.elapsed() < SWEEP_STEP) {
+        while let Some(cursor) = self.running.as_mut()
+            && began.elapsed() < SWEEP_STEP
+        {
             let page_began = Instant::now();
             if !cursor.report_next_missing_packs(site).await? {
                 (self.running, self.rests_since) = (None, Some(Instant::now()));

@@ -173,7 +173,8 @@ impl NodeHome {
     pub fn activate_new_keys(&self, admission: &Admission) -> Result<(), Failure> {
         let mut config = self.read_raw_config()?;
         let same = self.is_same_cluster(admission)?;
-        let registration = admission.registration.as_ref().filter(|_| same && config.node_id == admission.node.0);
+        let is_for_this_node = same && config.node_id == admission.node.0;
+        let registration = if is_for_this_node { admission.registration.as_ref() } else { None };
         let registration = registration.ok_or_else(|| {
             Failure::failed(msg!("admission-not-for-new-keys", node = NodeId(config.node_id)))
                 .or_hint(msg!("hint-admit-new-keys-request"))

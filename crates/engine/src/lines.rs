@@ -80,9 +80,10 @@ impl Lines {
 
     /// Waits until the limits allow a transfer with `node`.
     pub(crate) async fn wait_for_bandwidth(&self, node: NodeId, bytes: usize, transfer: &TransferProgress) {
-        let Some(lines) = self.crossed_lines(node).filter(|_| transfer.priority == Priority::Background) else {
+        let Some(lines) = self.crossed_lines(node) else { return };
+        if transfer.priority != Priority::Background {
             return;
-        };
+        }
         while let Some(free_at) = self.try_charge_transfer(&lines, bytes) {
             let until = free_at.min(Instant::now() + LOOK_EVERY);
             transfer.mark_active_until(until);
@@ -95,8 +96,10 @@ impl Lines {
         let state = &mut *self.lock();
         let now = Instant::now();
         let free_at = lines.iter().filter_map(|line| state.paid_at.get(line).copied()).max().filter(|at| *at > now);
-        for line in lines.iter().filter(|_| free_at.is_none()) {
-            state.paid_at.insert(line.clone(), now + transfer_time(bytes as f64, state.limits.get(line)));
+        if free_at.is_none() {
+            for line in lines {
+                state.paid_at.insert(line.clone(), now + transfer_time(bytes as f64, state.limits.get(line)));
+            }
         }
         free_at
     }

@@ -359,8 +359,11 @@ impl Engine {
             }
         }
         progress.unmade.store(lacks.shards + unanswered, Ordering::Relaxed);
-        let later = later.or_else(|| why_unread.filter(|_| unread * HERE_FOR_EACH_UNREAD > lacks.here));
-        later.map_or(Ok(lacks), |refusal| Err(refusal.into()))
+        match (later, why_unread) {
+            (Some(refusal), _) => Err(refusal.into()),
+            (None, Some(refusal)) if unread * HERE_FOR_EACH_UNREAD > lacks.here => Err(refusal.into()),
+            (None, _) => Ok(lacks),
+        }
     }
 
     async fn read_next_items_to_move(&self, row: &MoveRow, after: Option<ItemId>) -> Result<Page, MoveError> {

@@ -41,7 +41,10 @@ impl Engine {
         let address = chunk.address(slot);
         let now = self.system.clock.boottime_ms();
         let answers = self.health.is_up(place.node, now) && !self.health.has_unanswered_read(place.disk, now);
-        let store = self.shards.for_node(place.node).filter(|_| answers)?;
+        let store = self.shards.for_node(place.node)?;
+        if !answers {
+            return None;
+        }
         let transfer = TransferProgress::begin(self.priority);
         match transfer.run_with_idle_timeout(EXCERPT_SILENCE, store.excerpt(place.disk, &address, &transfer)).await {
             Some(Ok(read)) if chunk.is_claimed_by(&read.0) => return Some(read),

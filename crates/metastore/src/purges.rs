@@ -78,7 +78,8 @@ impl Kept {
         let size = now.bytes - self.marks[0].bytes;
         // Do not fill this node's disk for one lagging member.
         let has_room = free_bytes >= limits::METADATA_ROOM_FOR_UPLOADS;
-        let needed = needed.filter(|_| has_room && size < self.bytes_max.saturating_mul(HELD_TIMES));
+        let may_hold = has_room && size < self.bytes_max.saturating_mul(HELD_TIMES);
+        let needed = if may_hold { needed } else { None };
 
         let is_over = |mark: &&Mark| now.at - mark.at >= self.time || now.bytes - mark.bytes >= self.bytes_max;
         let over = self.marks.iter().take_while(is_over).last().map_or(0, |mark| mark.last_index);

@@ -84,7 +84,9 @@ impl Trust {
         };
         let mut roots = RootCertStore::empty();
         let (_, unusable) = roots.add_parsable_certificates(certificates.iter().cloned());
-        if let Some(path) = file.filter(|_| unusable > 0) {
+        if let Some(path) = file
+            && unusable > 0
+        {
             return Err(TlsError::Authority { detail: path.display().to_string() });
         }
         let algorithms = default_provider().signature_verification_algorithms;

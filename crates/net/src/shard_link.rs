@@ -109,10 +109,13 @@ impl ShardLinks {
     ) -> io::Result<(A, Bytes)> {
         let is_paced = link.get_ref().1.alpn_protocol() == Some(ALPN_PACED);
         let sent_bytes = payload.len();
-        if let Some(turn) = turn.filter(|_| is_paced) {
-            send_paced(&mut link, [head, payload], &flight, turn).await?;
-        } else {
-            write_and_flush(&mut link, head.chain(payload)).await?;
+        match turn {
+            Some(turn) if is_paced => send_paced(&mut link, [head, payload], &flight, turn).await?,
+            unused => {
+                // A link that is not paced must not hold the turn while it writes.
+                drop(unused);
+                write_and_flush(&mut link, head.chain(payload)).await?;
+            }
         }
         let lengths = read_frame_lengths(&mut link).await?;
         let answer = read_message(&mut link, &lengths).await?;

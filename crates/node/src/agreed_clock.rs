@@ -64,7 +64,9 @@ impl AgreedClock {
     ) {
         let at_ms = self.boottime_ms();
         // After a slow round trip, such as when this process was paused, it is unknown when the peer read its clock.
-        if let Some(wall) = wall_unix_ms.filter(|_| at_ms - asked_at_ms <= REACHABLE_MS) {
+        if let Some(wall) = wall_unix_ms
+            && at_ms - asked_at_ms <= REACHABLE_MS
+        {
             let origin = wall.saturating_sub(asked_at_ms.midpoint(at_ms));
             self.lock()
                 .heard

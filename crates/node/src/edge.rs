@@ -189,7 +189,11 @@ impl Edge {
         let is_believed = named.is_some()
             && access::identify_principal(&*self.catalog().read_here()?, &identity.key)
                 .is_ok_and(|row| row.roles.contains(&Role::Console));
-        Ok(named.filter(|_| is_believed).unwrap_or_else(|| identity.address.ip()).to_canonical())
+        let address = match named {
+            Some(named) if is_believed => named,
+            _ => identity.address.ip(),
+        };
+        Ok(address.to_canonical())
     }
 
     /// The key of a caller without a login. A console calls whenever anybody opens a page, so the refusals of a console

@@ -249,7 +249,7 @@ pub(crate) fn set_line_gauges(line: &LineStatus) {
         gauge!(name, "district" => line.district.clone()).set(value.unwrap_or(f64::NAN));
     };
     let bytes = |bits: u64| bits as f64 / 8.0;
-    let limit = line.limit_bits_per_second.filter(|_| line.limited);
+    let limit = if line.limited { line.limit_bits_per_second } else { None };
     set("strongroom_line_out_bytes_per_second", line.out_bits_per_second.map(bytes));
     set("strongroom_line_in_bytes_per_second", line.in_bits_per_second.map(bytes));
     set("strongroom_line_limit_bytes_per_second", Some(limit.map_or(f64::INFINITY, bytes)));

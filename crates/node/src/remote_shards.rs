@@ -186,7 +186,10 @@ impl ShardPort {
                 () = &mut stopped => None,
                 next = shard_link::read_next_call_lengths(&mut connection) => next?,
             };
-            let Some(lengths) = next.filter(|_| admits()) else { return Ok(()) };
+            let Some(lengths) = next else { return Ok(()) };
+            if !admits() {
+                return Ok(());
+            }
             let room = self.room.reserve_payload_bytes(connection.identity().key, lengths.payload);
             let Ok(_room) = timeout(ROOM_TIMEOUT, room).await else { return Ok(()) };
             let (call, payload) = shard_link::receive_call(&mut connection, lengths).await?;

@@ -211,7 +211,10 @@ impl Storage {
                         && (row.kind.kind_after_report(kind) != row.kind || disks.iter().any(is_new))
             }
         };
-        let registration = member.registration.as_ref().filter(|_| is_due)?.clone();
+        if !is_due {
+            return None;
+        }
+        let registration = member.registration.clone()?;
         Some((Registration { disks, kind, ..registration }, state.briefing.as_ref().map_or(0, |told| told.turn)))
     }
 

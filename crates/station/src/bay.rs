@@ -81,7 +81,9 @@ fn run_card_docking(service: &Arc<Service>, bay: String, card: Card, progress: S
     if plan.is_foreign {
         return refuse(if card.is_present() { Trouble::Foreign } else { Trouble::Unplugged }, Message::none());
     }
-    if let Some((_, why)) = plan.unread.first().filter(|_| card.is_present()) {
+    if let Some((_, why)) = plan.unread.first()
+        && card.is_present()
+    {
         lock(&progress).note_trouble(Trouble::Unreadable, why.clone());
     }
     let clears = plan.model.is_some_and(|model| service.config.clear.contains(&model.name));

@@ -157,7 +157,7 @@ impl Progress {
     fn minutes_left(&self) -> Option<u64> {
         let left_bytes = u128::from(self.to_read_bytes.saturating_sub(self.read_bytes));
         let left_ms = (left_bytes * self.began_at.elapsed().as_millis()).checked_div(self.read_bytes.into())?;
-        u64::try_from(left_ms.div_ceil(60_000)).ok().filter(|_| self.phase == Phase::Reading)
+        if self.phase == Phase::Reading { u64::try_from(left_ms.div_ceil(60_000)).ok() } else { None }
     }
 }
 
@@ -191,9 +191,12 @@ impl Board {
             for bay in config.bay_and_folder_names() {
                 let shown = shown.get(bay).map_or(&[][..], Vec::as_slice);
                 let is_folder = config.folders.iter().any(|one| one.name == bay);
-                let damaged = spool.first_damaged_entry_path().filter(|_| bays.is_empty());
-                let mut own =
-                    BTreeMap::from_iter(damaged.map(|path| (Trouble::SpoolFailed, Message::text(path.display()))));
+                let mut own = BTreeMap::new();
+                if let Some(path) = spool.first_damaged_entry_path()
+                    && bays.is_empty()
+                {
+                    own.insert(Trouble::SpoolFailed, Message::text(path.display()));
+                }
                 let now = build_bay_tile(shown, BTreeMap::new(), slots, &roster, lang);
                 let mut device = now.device;
                 let mut officer = now.officer;

@@ -122,7 +122,10 @@ impl Docking {
         Self {
             sealings: files.iter().map(|file| roster.identify_camera(&file.claims).sealings).max().unwrap_or(0),
             claims: claims(plan::most_common(files.iter().filter_map(|file| file.claims.named.as_ref())).cloned()),
-            offset_ms: note.offset_ms.filter(|_| service.link.has_good_clock()),
+            offset_ms: match note.offset_ms {
+                Some(offset_ms) if service.link.has_good_clock() => Some(offset_ms),
+                _ => None,
+            },
             key: (service.link.client().now().plus_ms(own_offset_ms.unwrap_or(0).saturating_neg()), journal::new_id()),
             knows_the_time: own_offset_ms.is_some(),
             service: Arc::clone(service),
@@ -142,12 +145,15 @@ impl Docking {
         self.update_camera_troubles();
         if self.lock_progress().troubles.contains_key(&Trouble::Secret) {
             // The secrecy office examines a camera before it gives it back, but not the copies in a folder.
-            for file in self.files.drain(..).filter(|_| self.source.card.is_none()) {
-                log_journal_write_error(
-                    reading::compute_file_id_and_state(&file.planned.found, &file.claims)
-                        .and_then(|(id, _)| self.service.spool.note_suspected_secret(&id)),
-                );
+            if self.source.card.is_none() {
+                for file in &self.files {
+                    log_journal_write_error(
+                        reading::compute_file_id_and_state(&file.planned.found, &file.claims)
+                            .and_then(|(id, _)| self.service.spool.note_suspected_secret(&id)),
+                    );
+                }
             }
+            self.files.clear();
             return self.lock_progress().enter_phase(Phase::Waiting);
         }
         let mut files = std::mem::take(&mut self.files);
@@ -342,13 +348,14 @@ impl Docking {
         let witnessed = self.files.iter().map(|file| Witnessed {
             path: &file.planned.found.path,
             state: file.look.as_ref().map(|(_, state)| *state),
-            read: file.taken.as_ref().map(|(_, blake3)| *blake3).filter(|_| file.is_read),
+            read: if file.is_read { file.taken.as_ref().map(|(_, blake3)| *blake3) } else { None },
             confirmed: file.confirmed.as_ref(),
             is_clearable: file.planned.is_clearable,
         });
-        let Some(clearing) = clearing::plan_clearing(conditions, witnessed).filter(|_| self.is_source_present()) else {
+        let Some(clearing) = clearing::plan_clearing(conditions, witnessed) else { return true };
+        if !self.is_source_present() {
             return true;
-        };
+        }
         if !link.is_online() {
             return false;
         }

@@ -64,9 +64,10 @@ pub(crate) async fn make_room(service: &Service, size_bytes: u64) -> bool {
         if size_bytes <= room.free_bytes {
             return true;
         }
-        let oldest =
-            service.spool.oldest_sealed_entry_id(&tried).filter(|_| size_bytes <= room.free_bytes + room.sealed_bytes);
-        let Some(id) = oldest else { return false };
+        let Some(id) = service.spool.oldest_sealed_entry_id(&tried) else { return false };
+        if size_bytes > room.free_bytes + room.sealed_bytes {
+            return false;
+        }
         if let Err(Missed::Outage) = reconcile_and_drop_if_spare(service, &id, true).await {
             service.link.mark_contact_check_due();
             return false;

@@ -280,7 +280,9 @@ impl Link {
             .into_iter()
             .filter(|row| ids.contains(&row.id) && !unsent.contains(&roster.identify_camera(&row.claims).device))
         {
-            if let Some(device) = row.entered_as.as_ref().filter(|_| !row.via_folder) {
+            if let Some(device) = &row.entered_as
+                && !row.via_folder
+            {
                 let request = FinishDockingRequest {
                     idempotency_key: format!("{}-finish", row.id),
                     device_id: device.to_string(),

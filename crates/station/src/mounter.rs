@@ -143,10 +143,14 @@ impl Mounter {
                 (before, since) = (device, Instant::now());
                 continue;
             }
-            let Some(device) = device.filter(|_| lock(card).is_none()) else { continue };
+            let Some(device) = device else { continue };
+            if lock(card).is_some() {
+                continue;
+            }
             // It is asked also where it is a disk already, as after a restart: its answer may be all that tells who it is.
-            if let Some((model, program)) =
-                model.filter(|_| unlocked.is_none()).and_then(|model| Some((model, model.unlock.as_ref()?)))
+            if let Some(model) = model
+                && unlocked.is_none()
+                && let Some(program) = &model.unlock
             {
                 let note = self
                     .run_unlock_program(program, &device)

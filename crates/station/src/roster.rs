@@ -104,8 +104,8 @@ impl Roster {
             return Some(id);
         }
         let mut alike = self.devices.keys().filter(|id| text::are_lookalikes(id, name));
-        let first = alike.next();
-        first.filter(|_| alike.next().is_none())
+        let first = alike.next()?;
+        if alike.next().is_none() { Some(first) } else { None }
     }
 }
 

@@ -523,7 +523,7 @@ mod tests {
         stage.network.set_links_one_way(&["a"], &["s"], Link::Lossy { percent: 100 });
         assert!(time_round_trip(&mut a) >= RETRANSMISSION);
         stage.network.set_links_one_way(&["a"], &["s"], Link::Lossy { percent: 50 });
-        let late = (0..20).filter(|_| time_round_trip(&mut a) >= RETRANSMISSION).count();
+        let late = (0..20).map(|_| time_round_trip(&mut a)).filter(|took| *took >= RETRANSMISSION).count();
         assert!((1..20).contains(&late), "{late} of 20 were lost");
     }
 }

@@ -407,10 +407,12 @@ fn parse_size_and_lock(endpoint: &Endpoint, answer: Answer) -> Result<(u64, Unix
         Some(kept_ms) => {
             answer.parse_time_header("last-modified").ok_or_else(unexpected_answer_refusal)?.as_millisecond() + kept_ms
         }
-        None => {
-            let until = answer.header(UNTIL).filter(|_| answer.header(MODE).as_deref() == Some("COMPLIANCE"));
-            until.and_then(|until| until.parse().ok()).map_or(0, jiff::Timestamp::as_millisecond)
-        }
+        None => match answer.header(UNTIL) {
+            Some(until) if answer.header(MODE).as_deref() == Some("COMPLIANCE") => {
+                until.parse().map_or(0, jiff::Timestamp::as_millisecond)
+            }
+            _ => 0,
+        },
     };
     let size_bytes =
         answer.header("content-length").and_then(|size| size.parse().ok()).ok_or_else(unexpected_answer_refusal)?;

@@ -448,21 +448,14 @@ impl UploadStream {
         let is_only_chunk = end.is_some() && self.taken.0 == 1;
         let chunks: Vec<_> = (0..count).map_while(|_| self.durable.pop_first()).map(|(_, chunk)| chunk).collect();
         self.values.extend(chunks.iter().map(|chunk| chunk.value.choose_hash(is_only_chunk)));
+        let midstate = if end.is_none() { chunks.last().and_then(|chunk| chunk.midstate) } else { None };
         CommitProgress {
             item: self.id.item,
             epoch: self.id.epoch,
             first: self.committed,
             step: CommittedChunks { runs: group_into_manifest_runs(self.id.epoch, &chunks, is_only_chunk) },
             bytes: chunks.iter().map(|chunk| chunk.bytes).sum(),
-            sha256_midstate: ByteVec::from(
-                chunks
-                    .last()
-                    .and_then(|chunk| chunk.midstate)
-                    .filter(|_| end.is_none())
-                    .as_ref()
-                    .map(encode)
-                    .unwrap_or_default(),
-            ),
+            sha256_midstate: ByteVec::from(midstate.as_ref().map(encode).unwrap_or_default()),
             end,
             completed: None,
         }

@@ -120,7 +120,8 @@ impl Claims {
         let audiences = self.0["aud"].as_array().map_or_else(|| std::slice::from_ref(&self.0["aud"]), Vec::as_slice);
         match (audiences, &self.0["azp"]) {
             ([only], Value::Null) => only.as_str(),
-            (_, party) => party.as_str().filter(|_| audiences.contains(party)),
+            (_, party @ Value::String(id)) if audiences.contains(party) => Some(id),
+            _ => None,
         }
     }
 }

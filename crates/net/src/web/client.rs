@@ -63,7 +63,10 @@ async fn post_without_redirects(
     }
     let (head, body) = http::Response::from(request.send().await.map_err(reqwest::Error::without_url)?).into_parts();
     let text = |name| head.headers.get(name).and_then(|value| value.to_str().ok());
-    let next = text(header::LOCATION).filter(|_| head.status.is_redirection()).map(|to| url.join(to)).transpose()?;
+    let next = match text(header::LOCATION) {
+        Some(to) if head.status.is_redirection() => Some(url.join(to)?),
+        _ => None,
+    };
     let content_type = text(header::CONTENT_TYPE).unwrap_or_default().to_owned();
     Ok((Reply { status: head.status.as_u16(), content_type, body: read_whole_body(body).await? }, next))
 }

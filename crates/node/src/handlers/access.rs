@@ -79,13 +79,15 @@ async fn begin_copy_out(caller: Caller, asked: BeginCopyOutRequest) -> Result<Be
     // Receipts that do not fit are left out rather than fail the call, because the grant's use is already spent. Each
     // change of voters makes every receipt longer.
     let mut room = limits::MESSAGE_BYTES_MAX.saturating_sub(prost::Message::encoded_len(&answer) + FRAMING_BYTES);
-    for (granted, item) in answer.items.iter_mut().zip(&begun.items).filter(|_| !asked.without_receipts) {
-        let receipt = receipt_or_empty(&caller, &rows, *item)?;
-        let Some(left) = room.checked_sub(receipt.len()) else {
-            answer.receipts_left_out = true;
-            break;
-        };
-        (granted.receipt, room) = (receipt, left);
+    if !asked.without_receipts {
+        for (granted, item) in answer.items.iter_mut().zip(&begun.items) {
+            let receipt = receipt_or_empty(&caller, &rows, *item)?;
+            let Some(left) = room.checked_sub(receipt.len()) else {
+                answer.receipts_left_out = true;
+                break;
+            };
+            (granted.receipt, room) = (receipt, left);
+        }
     }
     Ok(answer)
 }

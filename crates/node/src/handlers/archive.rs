@@ -101,7 +101,10 @@ async fn checked_drill_command(caller: &Caller, asked: RecordDrillRequest) -> Re
                 && UnixMillis(asked.began_at_unix_ms).ms_since(*time) > LATE_MS + 2 * row.settings.every_ms
         })
     };
-    if let Some(time) = lacks.filter(is_behind).filter(|_| is_ours && asked.passed) {
+    if let Some(time) = lacks.filter(is_behind)
+        && is_ours
+        && asked.passed
+    {
         return Err(Refusal::invalid(msg!("drill-of-older-copy", time)).into());
     }
     Ok(RecordDrill {

@@ -246,10 +246,9 @@ fn explain_inherited_obligations(look: &ReadContext<'_>, id: ItemId, gone: &Remo
     let listed = removal::removal_items(look.rows, gone.removal)?;
     let obligations = listed.into_iter().find(|(item, _)| *item == id).map(|(_, row)| row.obligations);
     let sees = keeping::may_see_restricted_text(&look.principal);
-    let reasons: Vec<_> = obligations
-        .unwrap_or_default()
+    let shown = if sees { obligations.unwrap_or_default() } else { Vec::new() };
+    let reasons: Vec<_> = shown
         .into_iter()
-        .filter(|_| sees)
         .map(|one| ExplainedReasonToKeep {
             rule: one.rule,
             text_zh: one.text_zh,
@@ -498,15 +497,14 @@ pub(super) fn item_to_wire(
         device_id: about.device.to_string(),
         unit_id: about.unit.to_string(),
         file_name: if hides { String::new() } else { about.file_name.clone() },
-        file_name_bytes: about
-            .file_name_bytes
-            .as_ref()
-            .filter(|_| !hides)
-            .map_or_else(Bytes::new, |bytes| Bytes::copy_from_slice(bytes)),
+        file_name_bytes: match &about.file_name_bytes {
+            Some(bytes) if !hides => Bytes::copy_from_slice(bytes),
+            _ => Bytes::new(),
+        },
         recorded_start_unix_ms: about.recorded_start.0,
         recorded_end_unix_ms: about.recorded_end.0,
         activity_id: text_or_empty(about.activity.as_ref()),
-        labels: row.labels.iter().filter(|_| !hides).filter_map(current).collect(),
+        labels: if hides { BTreeMap::new() } else { row.labels.iter().filter_map(current).collect() },
         waits: kept.iter().any(retention::KeptUntil::is_open_question),
         size_bytes: row.original.size_bytes,
         blake3: row.original.blake3.into(),
@@ -525,13 +523,16 @@ pub(super) fn item_to_wire(
         restriction: text_or_empty(said.strongest_restriction().map(RestrictionKind::name)),
         classes: to_strings(recording::confidentiality_classes(&said).into_iter().map(Class::name)),
         class: text_or_empty(said.class.map(|set| set.class.name())),
-        display_name: named.display_name.filter(|_| !hides).unwrap_or_default(),
+        display_name: if hides { String::new() } else { named.display_name.unwrap_or_default() },
         folders: if hides { Vec::new() } else { named.folders },
         labels_missing: named.labels_missing,
         removed: None,
         derived_from_item_id: about.derived.as_ref().map_or_else(Bytes::new, |derived| derived.from.into()),
         derivation_method: text_or_empty(about.derived.as_ref().map(|derived| derived.method.name())),
-        derivation_tool: text_or_empty(about.derived.as_ref().filter(|_| !hides).map(|derived| &derived.tool)),
+        derivation_tool: match &about.derived {
+            Some(derived) if !hides => derived.tool.to_string(),
+            _ => String::new(),
+        },
         derived_item_ids: Vec::new(),
         viewed_unix_ms: viewed::last_viewed_at(look.rows, id, &look.principal.id)?.map_or(0, |at| at.0),
         withdrawn_record_seq: withdrawal::find_withdrawal_record(look.rows, id)?.map_or(0, |seq| seq.0),
@@ -550,9 +551,10 @@ pub(super) fn item_to_wire(
             .map(|statement| earlier_description_to_wire(statement, hides))
             .collect(),
         ingest_due_unix_ms: None,
-        recorded_by: super::wire::text_or_empty(
-            strongroom_custody::field::activity::item_times(look.rows, id)?.user.filter(|_| !hides),
-        ),
+        recorded_by: match strongroom_custody::field::activity::item_times(look.rows, id)?.user {
+            Some(user) if !hides => user.to_string(),
+            _ => String::new(),
+        },
         ingest: String::new(),
         known_labels: if hides { BTreeMap::new() } else { named.labels_known },
     })

@@ -523,7 +523,7 @@ fn list_scrubs(look: &ReadContext<'_>, _: ListScrubsRequest) -> Result<ListScrub
             ScrubPosition::Named { .. } | ScrubPosition::Listed { .. } if rests_until.is_some() => "resting",
             ScrubPosition::Named { .. } | ScrubPosition::Listed { .. } => "under way",
         };
-        let last = row.finished.map(|last| last.counts).filter(|_| row.place != ScrubPosition::Done);
+        let last = if row.place == ScrubPosition::Done { None } else { row.finished.map(|last| last.counts) };
         let found = |count: fn(&ScrubCounts) -> u64| count(&row.counts).saturating_add(last.as_ref().map_or(0, count));
         Scrub {
             disk_id: row.disk.into(),

@@ -204,7 +204,9 @@ fn list_device_ties_of_person(look: &ReadContext<'_>, person: PrincipalId) -> Re
     let rows = look.rows;
     let row =
         PRINCIPALS.read(rows, &person)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = person)))?;
-    if let Some(unit) = row.unit.as_ref().filter(|_| look.principal.id != person) {
+    if let Some(unit) = &row.unit
+        && look.principal.id != person
+    {
         require_within_unit(&look.principal, unit)?;
     }
     let ties = clearance::device_ties_of_person(rows, &person)?;

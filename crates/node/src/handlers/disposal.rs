@@ -222,8 +222,8 @@ fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Sto
         }
     }
     // While the clock is not trusted, nothing is executed, so no outcome is predicted.
-    let judged_at =
-        disposal::require_trusted_now(rows).ok().filter(|_| !matches!(row.state, BatchState::Withdrawn(..)));
+    let now = disposal::require_trusted_now(rows).ok();
+    let judged_at = if matches!(row.state, BatchState::Withdrawn(..)) { None } else { now };
     let keepers = ReasonsToKeep::load(rows)?;
     let told = batch_with_series_progress_to_wire(&row, if series.is_some() { series.as_slice() } else { &members });
     Ok(ShowDisposalResponse {

@@ -84,7 +84,9 @@ fn event_of_record(look: &ReadContext<'_>, record: &Record) -> Result<Option<Eve
         return Ok(None);
     }
     let mut items = record.items.clone();
-    if let Some(id) = subject.parse::<RequestId>().ok().filter(|_| kind == "approved") {
+    if let Ok(id) = subject.parse::<RequestId>()
+        && kind == "approved"
+    {
         let row = request::read(rows, id)?;
         if !super::request::is_visible(look, &row)? {
             return Ok(None);

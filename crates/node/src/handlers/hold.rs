@@ -178,8 +178,10 @@ impl<'a> Count<'a> {
             count.count_item_with_recording(*item)?;
         }
         let mut activities = &hold::activities_of_scope(rows, scope)? | of_gone;
-        for item in scope.items.iter().filter(|_| scope.whole_activities && count.has_recordings) {
-            activities.extend(shared::activities_of_recording(rows, *item)?);
+        if scope.whole_activities && count.has_recordings {
+            for item in &scope.items {
+                activities.extend(shared::activities_of_recording(rows, *item)?);
+            }
         }
         for activity in activities {
             for (key, _) in ACTIVITY_ITEMS.scan(rows, &activity, None, limits::ACTIVITY_ITEMS_MAX)? {

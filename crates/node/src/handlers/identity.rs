@@ -85,7 +85,11 @@ fn who_am_i(look: &ReadContext<'_>, key: &KeyHash) -> Result<WhoAmIResponse, Sto
     let nodes = look.node.directory.nodes();
     Ok(WhoAmIResponse {
         person: Some(person_to_wire(me)),
-        unit_name: text_or_empty(unit.as_ref().filter(|_| me.unit.is_some()).map(|unit| &unit.full_name)),
+        unit_name: if me.unit.is_some() {
+            text_or_empty(unit.as_ref().map(|unit| &unit.full_name))
+        } else {
+            String::new()
+        },
         agency: text_or_empty(profile.map(|(_, row)| row.profile.agency.clone())),
         profile: text_or_empty(unit.map(|unit| unit.profile)),
         acts: to_strings(allowed.map(|act| act.name())),

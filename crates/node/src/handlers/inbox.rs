@@ -32,10 +32,11 @@ fn list(look: &ReadContext<'_>, _: ListInboxRequest) -> Result<ListInboxResponse
 
 /// The notice of a camera that has come to the unit names only the camera. The rest is in the ledger.
 fn add_device_move_details(look: &ReadContext<'_>, entry: &mut Entry) -> Result<(), RowError> {
-    let Some(seq) = entry.seq.filter(|_| entry.kind == Kind::ReadNotice && entry.detail == "DEVICE_RECEIVED") else {
-        return Ok(());
-    };
-    if let Some(RecordedMove { from, reason, backdated_to }) = device::read_move_from_ledger(look.rows, seq)? {
+    let is_device_notice = entry.kind == Kind::ReadNotice && entry.detail == "DEVICE_RECEIVED";
+    if is_device_notice
+        && let Some(seq) = entry.seq
+        && let Some(RecordedMove { from, reason, backdated_to }) = device::read_move_from_ledger(look.rows, seq)?
+    {
         let device = &entry.text;
         let time = backdated_to.or(entry.since).unwrap_or_default();
         entry.concern = msg!("device-came-from-unit", device, unit = from, time, reason);

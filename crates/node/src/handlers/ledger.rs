@@ -77,7 +77,9 @@ fn list_retention_digests(look: &ReadContext<'_>, asked: ListDigestsRequest) -> 
         before => previous_digest_seq(&read_retention_digest_record(rows, RecordSeq(before))?),
     };
     let mut digests = Vec::new();
-    while let Some(seq) = next.filter(|_| digests.len() < page::effective_page_size(asked.page_size)) {
+    while let Some(seq) = next
+        && digests.len() < page::effective_page_size(asked.page_size)
+    {
         let record = read_retention_digest_record(rows, seq)?;
         digests.push(RetentionDigest {
             seq: seq.0,

@@ -39,7 +39,9 @@ pub(super) fn certificate_part_at_token(
         0 => file.len(),
         asked => file.len().min(from + asked.min(BYTES_MAX)),
     };
-    let next = under.filter(|_| end < file.len()).map(|under| encode(&(under, *blake3::hash(&file).as_bytes(), end)));
-    let next_token = next.unwrap_or_default().into();
+    let next_token = match under {
+        Some(under) if end < file.len() => encode(&(under, *blake3::hash(&file).as_bytes(), end)).into(),
+        _ => Bytes::new(),
+    };
     Ok(Part { bytes: Bytes::from(file).slice(from..end), offset_bytes: from as u64, next_token })
 }

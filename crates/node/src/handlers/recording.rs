@@ -139,7 +139,10 @@ fn with_reason_text_replaced(told: ExplainedReasonToKeep, message: Message) -> E
 fn describe_keeping_by_ended_request(rows: &dyn Rows, kept: &KeptUntil) -> Result<Option<Message>, Stop> {
     let ReasonToKeep::Waiting(item, OpenQuestion::Request(request)) = kept.by.root_reason() else { return Ok(None) };
     let has_ended = reading::why_unusable(rows, &request::read(rows, *request)?)?.is_some();
-    Ok(kept.until.filter(|_| has_ended).map(|time| msg!("item-in-ended-request", item, request, time)))
+    if !has_ended {
+        return Ok(None);
+    }
+    Ok(kept.until.map(|time| msg!("item-in-ended-request", item, request, time)))
 }
 
 /// Whether the reader's rights reach an item, stored or gone.

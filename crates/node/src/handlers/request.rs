@@ -128,7 +128,8 @@ fn list(look: &ReadContext<'_>, asked: ListRequestsRequest) -> Result<ListReques
     };
     let few = few.map(|ids| in_memory_table_of_requests(look.rows, ids)).transpose()?;
     let wants_open = asked.pending_only || asked.my_turn || state == Some(RequestStatus::Pending);
-    let open = pending::OpenRequests::load(look.rows)?.filter(|_| wants_open);
+    let open = pending::OpenRequests::load(look.rows)?;
+    let open = if wants_open { open } else { None };
     let among: &dyn Rows = match (&few, &open) {
         (Some(few), _) => few,
         (None, Some(open)) => open,

@@ -158,7 +158,7 @@ fn list_due_items(look: &ReadContext<'_>, asked: ListDueRequest) -> Result<ListD
     let units = resolve_searched_units(look, &asked.unit_id)?;
     let by = convert::parse_instant("within_days", now.plus_ms(i64::from(asked.within_days) * DAY_MS).0)?;
     let has_two_parts = asked.ended_first && now < by;
-    let soon = asked.page_token.strip_prefix(SOON).filter(|_| has_two_parts);
+    let soon = if has_two_parts { asked.page_token.strip_prefix(SOON) } else { None };
     let mut page = parse_page_request(asked.page_size, soon.unwrap_or(&asked.page_token))?;
     let mut answer = ListDueResponse::default();
     if soon.is_none() {

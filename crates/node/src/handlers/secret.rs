@@ -271,7 +271,7 @@ fn removal_item_to_wire(id: ItemId, row: &RemovalItemRow, sees: bool) -> Removal
         size_bytes: row.original.size_bytes,
         blake3: row.original.blake3.into(),
         sha256: row.original.sha256.into(),
-        obligations: row.obligations.iter().filter(|_| sees).map(obligation_to_wire).collect(),
+        obligations: if sees { row.obligations.iter().map(obligation_to_wire).collect() } else { Vec::new() },
     }
 }
 

@@ -19,7 +19,8 @@ pub(crate) fn rules_hold_and_index_progress(node: &Node, rows: &dyn Rows) -> Res
         Filling { index: index.name.to_owned(), step, steps, done_millionths: millionths, left_ms }
     });
     let fillings: Vec<_> = fillings.collect();
-    let since = indexes::filling_since(rows)?.filter(|_| !fillings.is_empty());
+    let since = indexes::filling_since(rows)?;
+    let since = if fillings.is_empty() { None } else { since };
     Ok(Upgrade { held: hold::is_held(rows)?, fillings, filling_since_unix_ms: since.map(|since| since.0) })
 }
 

@@ -54,7 +54,7 @@ fn shard_move_progress(look: &ReadContext<'_>) -> Result<Vec<Work>, Stop> {
         left = necessary.iter().map(|one| one.done_bytes).fold(whole, u64::saturating_sub);
         let running = work_in_bytes("rebuild", left, per_hour);
         // A slot that has no place to go to ends at no known time.
-        let running = Work { left_ms: running.left_ms.filter(|_| all.stuck_volumes == 0), ..running };
+        let running = if all.stuck_volumes == 0 { running } else { Work { left_ms: None, ..running } };
         work.push(if necessary.is_empty() { mark_work_halted(WAITING, running) } else { running });
     }
     if rebalance::read_current(rows)?.is_some() {

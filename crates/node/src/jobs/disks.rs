@@ -30,7 +30,10 @@ pub(super) async fn run_work_on_each_disk_forever<W: Future<Output = ()>>(site: 
 pub(super) fn stat_if_in_service(site: &Site, disk: DiskId) -> Option<DiskStat> {
     let removed = read::is_removed_disk(&*site.node.metastore.local_view().rows(), site.id, disk);
     let is_removed = removed.inspect_err(|error| tracing::error!(%error, "rows could not be read")).ok()?;
-    let stat = site.disks.stat().into_iter().find(|stat| stat.disk == disk).filter(|_| !is_removed)?;
+    let stat = site.disks.stat().into_iter().find(|stat| stat.disk == disk)?;
+    if is_removed {
+        return None;
+    }
     match stat.state {
         DiskState::InService | DiskState::Full => Some(stat),
         DiskState::Rebuilding | DiskState::Failed { .. } => None,

@@ -124,8 +124,12 @@ fn read_inputs_of_loss_check(node: &Node) -> Result<Circumstances, RowError> {
 async fn keep_recovering_lost_items(node: &Node) {
     loop {
         tokio::time::sleep(INTERVAL / 2).await;
-        let rows = node.catalog.read_here().ok().filter(|_| node.is_leader() && node.settled.is_rollback_ruled_out());
-        let waiting = rows.and_then(|rows| loss::recoverable_items(&*rows).ok()).unwrap_or_default();
+        let waiting = match node.catalog.read_here() {
+            Ok(rows) if node.is_leader() && node.settled.is_rollback_ruled_out() => {
+                loss::recoverable_items(&*rows).unwrap_or_default()
+            }
+            _ => Vec::new(),
+        };
         let mut has_failed = false;
         for (item, upload) in waiting {
             if let Err(refusal) = Box::pin(recover_item_from_upload(node, item, upload)).await {

@@ -41,7 +41,10 @@ pub(super) async fn keep_asking_peers_to_yield_to_reads(node: Arc<Node>) {
 /// Slows this node's transfers over the lines of those nodes for a moment.
 pub(crate) fn slow_transfers_for_readers(node: &Node, awaited: &[u64]) {
     let lines: BTreeSet<_> = awaited.iter().filter_map(|id| Some(node.directory.node(NodeId(*id))?.district)).collect();
-    let Some(own) = node.directory.node(node.id).filter(|_| !lines.is_empty()) else { return };
+    let Some(own) = node.directory.node(node.id) else { return };
+    if lines.is_empty() {
+        return;
+    }
     for peer in node.directory.other_nodes_not_removed(node.id) {
         if peer.district != own.district
             && (lines.contains(&own.district) || lines.contains(&peer.district))

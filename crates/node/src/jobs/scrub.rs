@@ -21,12 +21,14 @@ async fn keep_scrubbing_disk(site: Arc<Site>, disk: DiskId) {
     let asked = Arc::clone(&site);
     let busy = move || asked.is_busy_with_uploads_or_reads();
     loop {
-        let stat = disks::stat_if_in_service(&site, disk).filter(|_| site.settled.is_rollback_ruled_out());
-        let Some(stat) = stat else {
-            // Reset the scrubber: the disk may come back with fewer shards.
-            scrubber = anew();
-            tokio::time::sleep(AGAIN).await;
-            continue;
+        let stat = match disks::stat_if_in_service(&site, disk) {
+            Some(stat) if site.settled.is_rollback_ruled_out() => stat,
+            _ => {
+                // Reset the scrubber: the disk may come back with fewer shards.
+                scrubber = anew();
+                tokio::time::sleep(AGAIN).await;
+                continue;
+            }
         };
         match scrubber.advance_if_due(&site.engine, &stat, &busy).await {
             Ok(wait) => tokio::time::sleep(wait).await,

@@ -33,7 +33,10 @@ pub(super) async fn run(node: Arc<Node>) {
 }
 
 fn next_item_without_digest(node: &Node, after: Option<ItemId>) -> Option<ItemId> {
-    let rows = node.catalog.read_here().ok().filter(|_| node.is_leader() && node.settled.is_rollback_ruled_out())?;
+    let rows = node.catalog.read_here().ok()?;
+    if !node.is_leader() || !node.settled.is_rollback_ruled_out() {
+        return None;
+    }
     sm3::next_queued_item(&*rows, after).ok()?
 }
 

@@ -35,7 +35,8 @@ pub(super) async fn run(node: Arc<Node>) {
         if due != asked {
             (asked, pause, not_before) = (due, INTERVAL, Instant::now());
         }
-        if let Some(authority) = asked.as_ref().filter(|_| Instant::now() >= not_before)
+        if let Some(authority) = &asked
+            && Instant::now() >= not_before
             && let Err(error) = Box::pin(stamp_newest_checkpoint(&node, authority)).await
         {
             tracing::warn!(%error, "the checkpoint of the day has no time-stamp");
@@ -46,7 +47,10 @@ pub(super) async fn run(node: Arc<Node>) {
 }
 
 fn due_authority(node: &Node) -> Option<TimeAuthority> {
-    let rows = node.catalog.read_here().ok().filter(|_| node.is_leader())?;
+    let rows = node.catalog.read_here().ok()?;
+    if !node.is_leader() {
+        return None;
+    }
     let now = clock::read(&*rows).ok()?.clamp_wall_time(node.system.clock.wall());
     time_stamps::read_authority(&*rows).ok()?.filter(|authority| authority.is_stamp_due(now))
 }

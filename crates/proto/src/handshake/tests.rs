@@ -94,9 +94,11 @@ fn every_state_that_a_silent_caller_does_not_know_has_one_in_its_place() {
         let lines = UNSAID_CALLS.lines().filter_map(|line| line.strip_prefix(name)?.strip_prefix('.'));
         let released: Vec<i32> = lines.filter_map(|line| line.rsplit_once(": ")?.1.parse().ok()).collect();
         // A new enumeration is only in new fields, which such a caller does not read.
-        for (value, word) in enumeration.values.iter().filter(|_| !released.is_empty()) {
-            let given = downgrade_enum_value(Release::UNSAID, enumeration.name, *value);
-            assert!(released.contains(&given), "give `{word}` of {name} a line in NEWER_STATES");
+        if !released.is_empty() {
+            for (value, word) in enumeration.values.iter() {
+                let given = downgrade_enum_value(Release::UNSAID, enumeration.name, *value);
+                assert!(released.contains(&given), "give `{word}` of {name} a line in NEWER_STATES");
+            }
         }
     }
     assert!(

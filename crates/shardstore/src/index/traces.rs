@@ -32,7 +32,10 @@ impl Index {
     /// The trace of a scope. None while its erasure is under way, or while the survey may find more of its records.
     pub(crate) fn read_trace_if_erasure_done(&self, scope: &EraseScope) -> Result<Option<Trace>, IndexError> {
         let is_done = self.read_erased_scope_row(&erased_scope_key(scope))?.is_some_and(|(_, phase)| phase == DONE);
-        let Some((key, mut trace)) = self.read_trace_with_key(scope)?.filter(|_| is_done) else { return Ok(None) };
+        let Some((key, mut trace)) = self.read_trace_with_key(scope)? else { return Ok(None) };
+        if !is_done {
+            return Ok(None);
+        }
         if key[0] == SURVEYED_TRACE {
             let Some(survey) = self.read_survey()?.filter(|survey| survey.is_done()) else { return Ok(None) };
             trace.headers.extend(survey.unread);

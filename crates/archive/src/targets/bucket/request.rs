@@ -190,7 +190,8 @@ impl Endpoint {
             let mut values =
                 lines.by_ref().filter(|(key, _)| key.trim().eq_ignore_ascii_case(name)).map(|(_, value)| value.trim());
             // A file with several profiles is refused, rather than one of them guessed.
-            values.next().filter(|_| values.next().is_none())
+            let first = values.next()?;
+            if values.next().is_none() { Some(first) } else { None }
         };
         let (Some(key), Some(secret)) = (value("aws_access_key_id"), value("aws_secret_access_key")) else {
             return Err(unusable(msg!("archive-credentials-incomplete")));
@@ -240,10 +241,10 @@ impl Answer {
 
     pub(super) fn parse_xml(&self) -> Result<Elements, Refusal> {
         let text = str::from_utf8(&self.body).map_err(|_| unexpected_answer_refusal())?;
-        quick_xml::de::from_str(text.trim_start())
-            .ok()
-            .filter(|_| has_s3_root_element(text))
-            .ok_or_else(unexpected_answer_refusal)
+        match quick_xml::de::from_str(text.trim_start()) {
+            Ok(elements) if has_s3_root_element(text) => Ok(elements),
+            _ => Err(unexpected_answer_refusal()),
+        }
     }
 
     /// The S3 error code; empty if there is none.

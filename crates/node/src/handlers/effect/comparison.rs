@@ -141,8 +141,9 @@ impl<'a> Comparison<'a> {
         let revived = after.grants.iter().filter(|grant| !before.grants.contains(grant));
         openings.extend(revived.map(|request| msg!("effect-grant-works", request)));
         let is_new = after.is_reached_by_receiver && !before.is_reached_by_receiver;
-        let unit = self.receiver.as_ref().and_then(|receiver| receiver.unit.as_ref()).filter(|_| is_new);
-        openings.extend(unit.map(|unit| msg!("effect-reached-by-unit", unit)));
+        if is_new && let Some(unit) = self.receiver.as_ref().and_then(|receiver| receiver.unit.as_ref()) {
+            openings.push(msg!("effect-reached-by-unit", unit));
+        }
         openings
     }
 }

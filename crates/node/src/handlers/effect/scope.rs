@@ -48,7 +48,9 @@ pub(super) fn items_affected_by_command<'a>(look: &ReadContext<'a>, command: &Co
         }
         Command::OfferCase(says) => scope.add_case_transfer(&says.case, says.to.clone())?,
         Command::AnswerCase(says) => {
-            if let Some(offer) = transfer::offers_of_case(rows, &says.case)?.pop().filter(|_| says.declined.is_none()) {
+            if let Some(offer) = transfer::offers_of_case(rows, &says.case)?.pop()
+                && says.declined.is_none()
+            {
                 scope.add_case_transfer(&says.case, offer.to)?;
             }
         }

@@ -58,7 +58,9 @@ fn add_repeated_refusal_entries(look: &ReadContext<'_>, inbox: &mut Inbox) -> Re
             break;
         }
         let is_by_rule = record.refused.is_some_and(|reason| reason.kind() == ErrorKind::RefusedByPolicy);
-        if let Some(person) = record.stamp.principal.filter(|_| is_by_rule) {
+        if let Some(person) = record.stamp.principal
+            && is_by_rule
+        {
             refused.entry(person).or_default().push((seq, record.wall));
         }
     }

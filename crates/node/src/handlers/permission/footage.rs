@@ -136,7 +136,9 @@ fn try_submit_request(it: &Trial<'_>) -> Result<(), Stop> {
     let mut items = Vec::new();
     for (key, binding) in CASE_ITEMS.scan(it.rows, &case, None, CASE_ITEMS_MAX)? {
         let id = key.last_chunk().copied().map_or_else(placeholder_item_id, ItemId::new);
-        if let Some(row) = item::ITEMS.read(it.rows, &id)?.filter(|_| binding.corrected.is_none()) {
+        if let Some(row) = item::ITEMS.read(it.rows, &id)?
+            && binding.corrected.is_none()
+        {
             check_rights_over_item(it.rows, it.who, id, &row)?;
             items.push(id);
         }

@@ -91,7 +91,10 @@ impl<'a> Trial<'a> {
 
     /// Before a case or an activity is chosen, only the items can be asked whether they may join one.
     pub(super) fn check_items_not_quarantined(&self) -> Result<(), Stop> {
-        for id in self.items.iter().filter(|_| !self.has_object()) {
+        if self.has_object() {
+            return Ok(());
+        }
+        for id in self.items.iter() {
             if let Some(row) = item::ITEMS.read(self.rows, id)? {
                 item::refuse_quarantined(*id, &row)?;
             }

@@ -37,17 +37,15 @@ pub(in crate::handlers) fn list_late_unassigned_recordings(
                 return Ok(Vec::new());
             };
             let film = RecordingDeadlines::for_unassigned_item(id, item, &alone);
-            let (state, due) = match asked.unlabelled {
-                true => (LateState::Overdue, film.label_due.filter(|_| film.has_labels_overdue())),
-                false => (LateState::Late, film.ingest_due.filter(|_| film.was_ingested_late())),
+            let (state, due) = match (asked.unlabelled, film.label_due, film.ingest_due) {
+                (true, Some(due), _) if film.has_labels_overdue() => (LateState::Overdue, due),
+                (false, _, Some(due)) if film.was_ingested_late() => (LateState::Late, due),
+                _ => return Ok(Vec::new()),
             };
-            let row = due.map(|due| {
-                late_recording_to_wire(
-                    &film,
-                    &ActivityPastDeadline { state, due, came: Some(item.sealed_at), delay: None },
-                )
-            });
-            Ok(row.into_iter().filter(|row| month.is_none_or(|month| row.month == month.name())).collect())
+            let late = ActivityPastDeadline { state, due, came: Some(item.sealed_at), delay: None };
+            let row = late_recording_to_wire(&film, &late);
+            let is_in_month = month.is_none_or(|month| row.month == month.name());
+            Ok(if is_in_month { vec![row] } else { Vec::new() })
         })?;
     let next_page_token = next.map(|next| [TOKEN, &next[..]].concat().into()).unwrap_or_default();
     Ok(ListLateResponse { late, next_page_token })
