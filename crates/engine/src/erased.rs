@@ -99,7 +99,7 @@ impl Engine {
     }
 
     async fn disk_has_tombstone(&self, slot: Slot, address: ShardAddress) -> bool {
-        let Some(store) = self.shards.for_node(slot.node) else { return false };
+        let Some(store) = self.shards.store_of_node(slot.node) else { return false };
         let transfer = TransferProgress::begin(self.priority);
         let got = transfer.run_with_idle_timeout(GET_SILENCE, store.fetch(slot.disk, &address, &transfer)).await;
         matches!(got, Some(Err(GetError::Erased { .. })))

@@ -266,7 +266,7 @@ impl Engine {
         transfer: TransferProgress,
     ) -> (ShardIndex, Result<VerifiedShard, Lack>) {
         let place = chunk.volume.slots[usize::from(slot.0)];
-        if self.shards.for_node(place.node).is_none() {
+        if self.shards.store_of_node(place.node).is_none() {
             return (slot, Err(Lack::Silent));
         }
         let got = self.fetch_shard_from(chunk, (place, &chunk.address(slot)), &transfer).await;
@@ -293,7 +293,7 @@ impl Engine {
         transfer: &TransferProgress,
     ) -> Result<VerifiedShard, GetError> {
         let unavailable = |why: &str| GetError::Unavailable { why: why.to_owned() };
-        let store = self.shards.for_node(place.node).ok_or_else(|| unavailable("no address is known"))?;
+        let store = self.shards.store_of_node(place.node).ok_or_else(|| unavailable("no address is known"))?;
         self.lines.wait_for_bandwidth(place.node, chunk.volume.scheme.shard_bytes(chunk.plain_bytes), transfer).await;
         let _awaited = self.lines.track_cross_district_fetch(place.node, transfer.priority);
         let got = transfer.run_with_idle_timeout(GET_SILENCE, store.fetch(place.disk, address, transfer)).await;

@@ -173,7 +173,7 @@ impl Engine {
     }
 
     async fn send_shards_to_slot(&self, slot: Slot, shards: Vec<PutShard>, transfer: &TransferProgress) -> bool {
-        let Some(store) = self.shards.for_node(slot.node) else {
+        let Some(store) = self.shards.store_of_node(slot.node) else {
             self.avoid_node(slot.node, "no address is known");
             return false;
         };

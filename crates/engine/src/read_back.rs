@@ -41,7 +41,7 @@ impl Engine {
         let address = chunk.address(slot);
         let now = self.system.clock.boottime_ms();
         let answers = self.health.is_up(place.node, now) && !self.health.has_unanswered_read(place.disk, now);
-        let store = self.shards.for_node(place.node)?;
+        let store = self.shards.store_of_node(place.node)?;
         if !answers {
             return None;
         }

@@ -20,7 +20,7 @@ impl ShardStores {
     }
 
     #[must_use]
-    pub fn for_node(&self, node: NodeId) -> Option<Arc<dyn ShardStore>> {
+    pub fn store_of_node(&self, node: NodeId) -> Option<Arc<dyn ShardStore>> {
         self.stores.read().unwrap_or_else(PoisonError::into_inner).get(&node).cloned()
     }
 }

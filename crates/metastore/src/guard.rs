@@ -272,7 +272,7 @@ fn decode_newest_row(bytes: &[u8]) -> Result<GuardRow, EncodingError> {
     let mut refused = EncodingError { what: WHAT, detail: "it is empty".to_owned() };
     let mut found: Option<GuardRow> = None;
     for copy in bytes.chunks(COPY_BYTES) {
-        match decode_row_copy(copy) {
+        match decode_length_prefixed_row(copy) {
             Ok(row) if found.as_ref().is_none_or(|newest| newest.turn < row.turn) => found = Some(row),
             Ok(_) => {}
             Err(error) => refused = error,
@@ -281,7 +281,7 @@ fn decode_newest_row(bytes: &[u8]) -> Result<GuardRow, EncodingError> {
     found.ok_or(refused)
 }
 
-fn decode_row_copy(copy: &[u8]) -> Result<GuardRow, EncodingError> {
+fn decode_length_prefixed_row(copy: &[u8]) -> Result<GuardRow, EncodingError> {
     let short = || EncodingError { what: WHAT, detail: "too short".to_owned() };
     let (length, rest) = copy.split_first_chunk::<4>().ok_or_else(short)?;
     let length = usize::try_from(u32::from_be_bytes(*length)).map_err(|_| short())?;

@@ -42,7 +42,7 @@ pub(super) async fn run(node: &Arc<Storage>, health: HealthReporter) {
         let steward = node.lock_state().steward;
         let place = candidates.iter().position(|row| Some(row.id) == steward);
         if let Some(place) = place
-            && calls.check_in(&candidates[place]).await
+            && calls.can_be_steward_after_check_in(&candidates[place]).await
         {
             heard_at = Instant::now();
         } else if steward.is_some() && (place.is_none() || heard_at.elapsed() >= PATIENCE) {
@@ -57,7 +57,7 @@ pub(super) async fn run(node: &Arc<Storage>, health: HealthReporter) {
         let is_due = (place.is_none() || Instant::now() >= return_at) && !is_unknown;
         if is_due && !better.is_empty() && !calls.has_catalogue {
             let candidate = &better[tried % better.len()];
-            if calls.check_in(candidate).await {
+            if calls.can_be_steward_after_check_in(candidate).await {
                 set_steward_and_readiness(node, Some(candidate.id), &health).await;
                 (tried, heard_at) = (0, Instant::now());
                 continue;
@@ -102,8 +102,8 @@ struct CheckIns<'a> {
 }
 
 impl CheckIns<'_> {
-    /// Returns whether `other` can be the steward.
-    async fn check_in(&mut self, other: &NodeRow) -> bool {
+    /// Checks in with `other` and follows its answer. Returns whether it can be the steward.
+    async fn can_be_steward_after_check_in(&mut self, other: &NodeRow) -> bool {
         let node = self.node;
         let member = &self.node.member;
         let obeys = node.lock_state().steward == Some(other.id);
