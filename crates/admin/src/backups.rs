@@ -27,7 +27,9 @@ pub(crate) fn load_onto_node(globals: &Globals, path: &Path, key: &Path, home: &
     let backups = read_backups_in_or_beside(path)?;
     let hint = msg!("hint-name-complete-backup");
     // It may be the newest, and nobody is to go back further than they know.
-    if let Some(file) = backups.damaged_heads().first().filter(|_| path.is_dir()) {
+    if let Some(file) = backups.damaged_heads().first()
+        && path.is_dir()
+    {
         return Err(Failure::from(BackupError::Damaged(file.clone())).or_hint(hint));
     }
     let stored = choose_backup(&backups, path)?;

@@ -38,12 +38,13 @@ impl Import {
         if self.apply {
             ended = Box::pin(strongroom_import::register_people_in_batches(client, &mut rows)).await;
         }
-        let goes_on = self.apply && ended.is_ok();
-        for row in rows.iter_mut().filter(|_| goes_on) {
-            ended = Box::pin(row.submit_if_new(client)).await;
-            bar.inc(1);
-            if ended.is_err() {
-                break;
+        if self.apply && ended.is_ok() {
+            for row in &mut rows {
+                ended = Box::pin(row.submit_if_new(client)).await;
+                bar.inc(1);
+                if ended.is_err() {
+                    break;
+                }
             }
         }
         bar.finish_and_clear();

@@ -143,7 +143,10 @@ impl Run<'_> {
             while left > 0 {
                 let data = with_timeout(stream.message()).await?.ok_or_else(early)?.data;
                 let length = data.len() as u64;
-                left = left.checked_sub(length).filter(|_| length > 0).ok_or_else(wrong)?;
+                if length == 0 {
+                    return Err(wrong().into());
+                }
+                left = left.checked_sub(length).ok_or_else(wrong)?;
                 draft.write(&data)?;
                 done = done.saturating_add(length);
                 (self.progress)(done, total);

@@ -133,8 +133,9 @@ impl Context {
         for certificate in std::fs::read_dir(beside).into_iter().flatten().flatten().map(|entry| entry.path()) {
             let key = certificate.with_extension("key");
             let name = certificate.file_stem().and_then(|name| name.to_str());
-            if let Some(name) =
-                name.filter(|_| certificate.extension().is_some_and(|end| end == "pem") && key.is_file())
+            if let Some(name) = name
+                && certificate.extension().is_some_and(|end| end == "pem")
+                && key.is_file()
             {
                 context.identities.entry(name.to_owned()).or_insert(IdentityFiles { certificate, key });
             }

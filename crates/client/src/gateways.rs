@@ -58,7 +58,10 @@ impl Gateways {
     /// An endpoint of the own district to ask instead of `current`, if that is in another.
     pub(crate) fn find_nearer_endpoint(&self, current: usize, endpoints: &[String], now: UnixMillis) -> Option<usize> {
         let near = self.endpoints_in_service(endpoints, now, Some(self.district.as_deref()?));
-        near.get(self.turn.checked_rem(near.len())?).copied().filter(|_| !near.contains(&current))
+        if near.contains(&current) {
+            return None;
+        }
+        near.get(self.turn.checked_rem(near.len())?).copied()
     }
 
     /// The context's endpoints that are in service, in one district or in all.
@@ -76,7 +79,7 @@ impl Gateways {
             return None;
         }
         let is_first = self.told.replace(told.to_owned()).is_none();
-        self.district.as_deref().filter(|_| is_first).and_then(|own| empty_district_warning(own, told))
+        if is_first { empty_district_warning(self.district.as_deref()?, told) } else { None }
     }
 
     pub(crate) fn mark_responsive(&mut self, address: &str) {

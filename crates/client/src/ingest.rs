@@ -253,9 +253,11 @@ impl Client {
         {
             return Ok(known);
         }
-        let done = match options.batches.as_ref().filter(|_| is_small) {
-            Some(batches) => Box::pin(job.ingest_batched_if_possible(batches, &name, &mut progress)).await?,
-            None => job.ingest_unbatched(&name, &mut progress).await?,
+        let done = match &options.batches {
+            Some(batches) if is_small => {
+                Box::pin(job.ingest_batched_if_possible(batches, &name, &mut progress)).await?
+            }
+            _ => job.ingest_unbatched(&name, &mut progress).await?,
         };
         let recovered = job.recovers.get() == Some(&done.item);
         let already_ingested = done.already_ingested && !recovered;

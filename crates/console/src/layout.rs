@@ -52,8 +52,10 @@ pub(crate) fn render_page_response(v: &PageRequest, page: &Page, inbox_count: us
                     @if is_done && !v.is_submitted() && page.status.is_success() {
                         .note.green.no-print role="status" { (v.translate("layout-done")) }
                     }
-                    @for warning in v.client.incomplete_answer_log().warnings().iter().filter(|_| is_inside) {
-                        (parts::callout(parts::Tone::Amber, v.render_message(warning)))
+                    @if is_inside {
+                        @for warning in &v.client.incomplete_answer_log().warnings() {
+                            (parts::callout(parts::Tone::Amber, v.render_message(warning)))
+                        }
                     }
                     (page.body)
                     .printed.signatures {

@@ -193,11 +193,13 @@ fn build_console(settings: &Settings, context: &Context) -> Result<Console, Cons
         Client::connect_with(context, identity, calling)
     };
     let mut trial_clients = BTreeMap::new();
-    for name in context.identity_names().filter(|_| settings.trial_identities) {
-        trial_clients.insert(name.to_owned(), connect(Some(name))?);
+    if settings.trial_identities {
+        for name in context.identity_names() {
+            trial_clients.insert(name.to_owned(), connect(Some(name))?);
+        }
     }
     let client = connect(settings.identity.as_deref())?;
-    let speed = std::env::var_os(Timing::VARIABLE).filter(|_| settings.trial_identities);
+    let speed = if settings.trial_identities { std::env::var_os(Timing::VARIABLE) } else { None };
     Ok(Console {
         timing: Timing::for_trial(speed)?,
         site,

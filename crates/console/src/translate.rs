@@ -105,13 +105,16 @@ impl PageRequest {
 
     /// The agency's word for one of its codes; in English the code itself, with spaces.
     pub(crate) fn agency_word_for_code(&self, of: Of, code: &str) -> String {
-        if let Some((name, case)) = code.split_once('#').filter(|_| of == Of::Label && code.starts_with(VERDICT)) {
+        if let Some((name, case)) = code.split_once('#')
+            && of == Of::Label
+            && code.starts_with(VERDICT)
+        {
             return t!(self, "ui-case-opened-in-record", label = self.agency_word_for_code(of, name), case);
         }
         let every = self.known.agencies.iter().flat_map(|agency| &agency.words);
         let word = self.own_agency_words().chain(every).find(|word| word.of == of.name() && word.code == code);
         let ours = OWN_LABELS.iter().find(|(name, _)| of == Of::Label && *name == code);
-        let word = word.filter(|_| self.lang == Lang::Zh).map(|word| word.words.as_str());
+        let word = if self.lang == Lang::Zh { word.map(|word| word.words.as_str()) } else { None };
         word.or_else(|| ours.map(|(_, id)| self.translate(id)))
             .map_or_else(|| code.replace('_', " "), chinese::reword_catch_all_cause)
     }

@@ -71,7 +71,7 @@ impl Shot<'_> {
         let mut ffmpeg = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().ok()?;
         let drawn = ffmpeg.stdin.take().map(|pipe| self.write_raw_frames(pipe));
         let is_whole = ffmpeg.wait().ok()?.success() && drawn?.is_ok();
-        fs::read(file.path()).ok().filter(|_| is_whole)
+        if is_whole { fs::read(file.path()).ok() } else { None }
     }
 
     fn write_raw_frames(&self, mut to: impl Write) -> io::Result<()> {

@@ -194,7 +194,12 @@ mod tests {
         fs::write(&script, "exec sh \"$0\"").expect("writes");
         let mut child = Command::new("sh").arg(&script).spawn().expect("runs");
         let arguments = [script.into_os_string()];
-        let missed = (0..2000).filter(|_| !runs_with_arguments(child.id(), &arguments)).count();
+        let mut missed = 0;
+        for _ in 0..2000 {
+            if !runs_with_arguments(child.id(), &arguments) {
+                missed += 1;
+            }
+        }
         child.kill().expect("ends");
         while !is_gone(child.id()) {
             std::thread::yield_now();

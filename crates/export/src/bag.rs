@@ -94,9 +94,9 @@ impl<R: BagRecordParser> Assembly<'_, R> {
         let facts = match check::verify_package(&folder, given, self.records, &|bytes| bar.advance(bytes)) {
             Ok(report) => report.facts,
             // Only a damaged bag is written again.
-            Err(faults) => match faults.keys().next().filter(|_| faults.iter().all(was_added)) {
-                Some(path) => return Err(foreign_file_failure(&top.join(path))),
-                None => return Ok(None),
+            Err(faults) => match faults.keys().next() {
+                Some(path) if faults.iter().all(was_added) => return Err(foreign_file_failure(&top.join(path))),
+                _ => return Ok(None),
             },
         };
         let items: BTreeSet<_> = part.items.iter().map(|item| item.item).collect();

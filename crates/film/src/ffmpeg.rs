@@ -358,8 +358,10 @@ impl<'a> Film<'a> {
                     &self.ffmpeg.keep_last_picture_option(at, (90_000 * u64::from(seconds)).div_ceil(count.into()));
             }
         }
-        for at in (0..plan.sounds.len()).filter(|_| is_timed) {
-            options += &format!(" -filter:a:{at} asetpts=PTS-({zero})/TB,{of_sound}");
+        if is_timed {
+            for at in 0..plan.sounds.len() {
+                options += &format!(" -filter:a:{at} asetpts=PTS-({zero})/TB,{of_sound}");
+            }
         }
         let timing = if is_timed { " -fps_mode:v passthrough -enc_time_base:v 1:90000" } else { "" };
         format!("{options}{timing} {PLAYABLE} -map_chapters -1 -write_tmcd 0")

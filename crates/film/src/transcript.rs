@@ -124,7 +124,10 @@ impl Transcript {
     pub fn beyond_end_warning(&self, length_ms: i64) -> Option<Message> {
         const LEEWAY_MS: i64 = 2000;
         let mut late = self.lines.iter().filter(|line| line.to.to_wall_time(UnixMillis(0)).0 > length_ms + LEEWAY_MS);
-        let first = late.next().filter(|_| length_ms > 0)?;
+        let first = late.next()?;
+        if length_ms <= 0 {
+            return None;
+        }
         Some(msg!(
             "transcript-beyond-end",
             count = 1 + late.count(),

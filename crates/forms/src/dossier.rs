@@ -111,7 +111,9 @@ impl RequestDossier {
             let differs = |(name, text): &(&String, &String)| {
                 *text != known && self.field_names_matching(name).iter().any(|one| one == field)
             };
-            if let Some((name, text)) = said.iter().find(differs).filter(|_| !known.is_empty()) {
+            if let Some((name, text)) = said.iter().find(differs)
+                && !known.is_empty()
+            {
                 let message = msg!("form-receiver-conflict", receiver = known, field = name, text);
                 let remedy = msg!("hint-name-same-receiver");
                 return Err(Refusal::new(Reason::InvalidArgument, Cite::NONE, message, remedy).into());

@@ -106,7 +106,7 @@ impl Facts {
             article: self.agency.agency_version_of_form(kind).map(|own| own.article.clone()).unwrap_or_default(),
             fields: blank.fields.iter().map(field).collect(),
             columns: blank.columns.iter().map(column).collect(),
-            rows: self.rows.iter().filter(|_| !blank.columns.is_empty()).enumerate().map(row).collect(),
+            rows: if blank.columns.is_empty() { Vec::new() } else { self.rows.iter().enumerate().map(row).collect() },
             notes: blank.notes.iter().chain(&self.notes).cloned().collect(),
             title: blank.title,
             rule: blank.rule,
@@ -126,8 +126,8 @@ impl Facts {
 
     /// Checks that everything in `said` comes onto the form. Refuses a field that the form lacks, or that records fill.
     pub fn check_typed_fields(&self, kind: Kind, said: &FieldValues) -> Result<(), Refusal> {
-        if let Some(number) =
-            self.typed_disc_number(kind, said).filter(|_| self.chosen_disc_facts(kind, said).is_none())
+        if let Some(number) = self.typed_disc_number(kind, said)
+            && self.chosen_disc_facts(kind, said).is_none()
         {
             let disc = Message::quoted(number);
             let discs = self.disc_numbers().join(", ");

@@ -97,8 +97,10 @@ impl FromStr for Kind {
     /// By its name, or by a part of its title that no other has.
     fn from_str(said: &str) -> Result<Self, Refusal> {
         let mut named = Self::ALL.iter().filter(|kind| kind.name() == said || kind.title().contains(said));
-        let only = named.next().filter(|_| named.next().is_none());
-        only.copied().ok_or_else(|| Refusal::invalid(msg!("form-name-unresolved", name = Message::quoted(said))))
+        match named.next() {
+            Some(only) if named.next().is_none() => Ok(*only),
+            _ => Err(Refusal::invalid(msg!("form-name-unresolved", name = Message::quoted(said)))),
+        }
     }
 }
 

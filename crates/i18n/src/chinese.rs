@@ -211,7 +211,8 @@ pub fn code_for_word(known: &[String], said: &str) -> Option<String> {
     let named = |fits: &dyn Fn(&str) -> bool| {
         let shown = |code: &str| words::chinese_words_for_choice(code).any(fits);
         let mut named = known.iter().filter(|code| shown(code));
-        named.next().filter(|_| named.next().is_none()).cloned()
+        let first = named.next()?;
+        if named.next().is_none() { Some(first.clone()) } else { None }
     };
     let is_part = |word: &str| said.chars().count() > 1 && word.contains(said);
     named(&|word| word == said).or_else(|| named(&is_part))

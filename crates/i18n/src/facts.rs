@@ -90,8 +90,8 @@ impl LabelledTexts {
         let text = coded.and_then(|(_, of)| word(of, text)).unwrap_or(text);
         let (ours, english) = match self.names {
             Names::Agency(of) => {
-                let claim =
-                    || crate::chinese::translate_term(name).filter(|_| name == "takeover" || name.starts_with("old_"));
+                let is_claim = name == "takeover" || name.starts_with("old_");
+                let claim = || if is_claim { crate::chinese::translate_term(name) } else { None };
                 return format!("{}={text}", word(&[of], name).or_else(claim).unwrap_or(name));
             }
             Names::Ours(prefix) => (Lang::Zh.field_label(prefix, name), name.replace('_', " ")),
@@ -99,7 +99,7 @@ impl LabelledTexts {
         // The agency names the heads of an inspection and the fields of forms. A head may be called like a fact, such
         // as `devices`: its verdict tells them apart.
         let is_judged = text.trim_start_matches("not ").split(':').next() == Some("met");
-        let theirs = |of: &[Of]| word(of, name).filter(|_| is_judged || ours == english);
+        let theirs = |of: &[Of]| if is_judged || ours == english { word(of, name) } else { None };
         match theirs(&[Of::Head]) {
             Some(head) => format!("{head}={}", Lang::Zh.translate_fact("found", text)),
             None => {

@@ -353,7 +353,10 @@ fn with_namesake_hint(problem: Message, name: &str) -> Message {
 
 fn row_problem_or_fatal(error: ClientError) -> Result<Message, ClientError> {
     let is_of_all = error.is_outage() || error.is_refused_for(Reason::RoleNotAllowed);
-    error.refusal().filter(|_| !is_of_all).map(refusal_text_with_remedy).ok_or(error)
+    match error.refusal() {
+        Some(refusal) if !is_of_all => Ok(refusal_text_with_remedy(refusal)),
+        _ => Err(error),
+    }
 }
 
 fn refusal_text_with_remedy(refusal: &Refusal) -> Message {

@@ -293,10 +293,10 @@ impl Existing {
         let mut named = self.units.iter().filter(|unit| {
             [&unit.unit_id, &unit.full_name].iter().any(|name| fold_lookalikes(name) == fold_lookalikes(said))
         });
-        match named.next().filter(|_| named.next().is_none()) {
+        match named.next() {
             _ if said.is_empty() => Err(msg!("import-cell-empty", heading = "单位")),
-            Some(unit) => Ok(unit.unit_id.clone()),
-            None => {
+            Some(unit) if named.next().is_none() => Ok(unit.unit_id.clone()),
+            _ => {
                 let choices = self.units.iter().map(|unit| (unit.unit_id.clone(), unit.full_name.clone()));
                 unknown.entry(word.to_owned()).or_insert_with(|| choices.collect());
                 Err(msg!("import-unit-unknown", unit = said))

@@ -166,8 +166,11 @@ fn decode_text(file: &[u8]) -> Result<String, Unread> {
         .find_map(|word| head.split_once(word))
         .and_then(|(_, rest)| rest.trim_start_matches(['"', '\'']).split(['"', '\'', '>', ' ', ';', '/']).next());
     let declared = label.and_then(|label| Encoding::for_label(label.as_bytes())).filter(|it| it.is_ascii_compatible());
-    let declared = declared.filter(|_| std::str::from_utf8(file).is_err() && head.trim_start().starts_with('<'));
-    if let Some(text) = declared.and_then(|it| it.decode_without_bom_handling_and_without_replacement(file)) {
+    if let Some(declared) = declared
+        && std::str::from_utf8(file).is_err()
+        && head.trim_start().starts_with('<')
+        && let Some(text) = declared.decode_without_bom_handling_and_without_replacement(file)
+    {
         return Ok(text.into_owned());
     }
     text_file::decode(file).map_err(|_| {

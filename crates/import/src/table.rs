@@ -115,8 +115,10 @@ pub(crate) fn for_each_row(
             }
             (found, Err(before)) => {
                 *above += 1;
-                *headings =
-                    Err(found.and_then(Result::err).filter(|_| before.is_empty()).unwrap_or_else(|| before.clone()));
+                *headings = match found {
+                    Some(Err(problem)) if before.is_empty() => Err(problem),
+                    _ => Err(before.clone()),
+                };
                 upper = Some(row.cells);
             }
         }

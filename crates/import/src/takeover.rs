@@ -126,8 +126,10 @@ impl Plan {
             let within = spelling::strip_path_prefix(&path, prefix);
             let claims = Claims { path, name: meant.flatten(), ..read.unwrap_or_default() };
             // 0.2.0 knew a row by cells such as -1 too, which now stand for nothing.
-            let cell =
-                |field| values.as_ref().ok().filter(|_| problem.is_none()).and_then(|it| it.required_text(field).ok());
+            let cell = |field| match &values {
+                Ok(values) if problem.is_none() => values.required_text(field).ok(),
+                _ => None,
+            };
             let [numbers, cases] = [("number", takeover::NUMBER), ("case", takeover::CASE)]
                 .map(|(field, label)| [claims.label_value(label), cell(field).unwrap_or_default()]);
             let key_of = |(number, case): (usize, usize)| Key::new(name, &within, [numbers[number], cases[case]]);

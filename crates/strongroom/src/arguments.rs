@@ -90,12 +90,18 @@ pub(crate) fn args_with_registered_spelling(
 ) -> Option<Vec<OsString>> {
     let (given, name) = failure.given_and_registered_spelling()?;
     fn split_option_prefix(word: &str) -> (&str, &str) {
-        word.split_at(word.find('=').filter(|_| word.starts_with("--")).map_or(0, |at| at + 1))
+        match word.find('=') {
+            Some(at) if word.starts_with("--") => word.split_at(at + 1),
+            _ => ("", word),
+        }
     }
     let values: Vec<_> = words.iter().map(|word| split_option_prefix(word.to_str().unwrap_or_default())).collect();
     let reads_a_stream = |value: &str| value == "-" || value.starts_with("/dev/");
     let mut places = values.iter().enumerate().filter(|(_, (_, value))| *value == given);
-    let (at, (option, _)) = places.next().filter(|_| places.next().is_none())?;
+    let (at, (option, _)) = places.next()?;
+    if places.next().is_some() {
+        return None;
+    }
     if globals.has_succeeded.load(Ordering::Relaxed) || values.iter().any(|(_, value)| reads_a_stream(value)) {
         return None;
     }

@@ -142,8 +142,10 @@ impl Globals {
     /// Says who acted, where nobody was named and something was changed.
     pub fn print_acting_identity(&self) {
         let output = self.output();
-        let Some(who) = self.acted.get().filter(|_| self.changed.load(Ordering::Relaxed)) else { return };
-        if output.format == Format::Text {
+        if let Some(who) = self.acted.get()
+            && self.changed.load(Ordering::Relaxed)
+            && output.format == Format::Text
+        {
             output.warn(msg!("session-acted-as", person = who));
         }
     }

@@ -359,9 +359,11 @@ fn describe_clock_remedy(output: Output, clock: &ShowClockResponse, behind_ms: i
     let told = output.lang.render(&msg!("hint-fix-clocks-correct-outage"));
     // Either an outage was recorded too long, or one was not recorded.
     let is_false = |outage: &&Outage| outage.right_ms >= -unexplained_ms;
-    let which = match clock.outages.iter().find(is_false).filter(|_| unexplained_ms < 0) {
-        Some(outage) => format!("{}={}", outage.record_seq, format_duration(outage.right_ms + unexplained_ms)),
-        None => format!("--unrecorded={}", format_duration(unexplained_ms)),
+    let which = match clock.outages.iter().find(is_false) {
+        Some(outage) if unexplained_ms < 0 => {
+            format!("{}={}", outage.record_seq, format_duration(outage.right_ms + unexplained_ms))
+        }
+        _ => format!("--unrecorded={}", format_duration(unexplained_ms)),
     };
     format!("{told}strongroom correction propose outages {which} --reason …")
 }

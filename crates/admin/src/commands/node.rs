@@ -229,7 +229,7 @@ impl Init {
                     .or_hint(msg!("hint-host-without-port")));
             }
         }
-        let last = self.port.checked_add(PORTS - 1).filter(|_| self.port > 0);
+        let last = if self.port > 0 { self.port.checked_add(PORTS - 1) } else { None };
         let last = last.ok_or_else(|| Failure::usage(msg!("node-port-too-high", port = self.port)))?;
         let advertised = |port: u16| match self.address.parse::<Ipv6Addr>() {
             Ok(address) => SocketAddr::new(address.into(), port).to_string(),
@@ -364,7 +364,8 @@ fn apply_restore_order(
     file.verify_signers().map_err(|missing| {
         Failure::failed(msg!("restore-order-not-effective", missing)).or_hint(msg!("hint-two-people-sign-restore"))
     })?;
-    if let Some(keys) = config.keys.voter.as_ref().filter(|_| plan.machines.iter().any(|(new, _)| *new == node))
+    if let Some(keys) = &config.keys.voter
+        && plan.machines.iter().any(|(new, _)| *new == node)
         && offline::compare_with_plan(&config, plan).map_err(offline_node_failure)? == PlanComparison::Empty
     {
         let kek = strongroom_node::key_files::read_key_in_force(&config, &keys.kek).map_err(offline_node_failure)?;

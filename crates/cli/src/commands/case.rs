@@ -294,7 +294,9 @@ async fn bind_items(globals: &Globals, client: &Client, case: &CaseId, items: Ve
         bar.inc(part.len() as u64);
     }
     bar.finish_and_clear();
-    if let Some(error) = refused.filter(|_| records.is_empty()) {
+    if let Some(error) = refused
+        && records.is_empty()
+    {
         return Err(error.into());
     }
     crate::items::warn_of_gone_items(globals, &gone);

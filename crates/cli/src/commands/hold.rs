@@ -230,7 +230,9 @@ impl Place {
             bar.inc(1);
         }
         bar.finish_and_clear();
-        if let Some(error) = refused.filter(|_| placed.is_none()) {
+        if let Some(error) = refused
+            && placed.is_none()
+        {
             return Err(error.into());
         }
         warn_of_gone_items_or_no_match(globals, &counts);

@@ -220,7 +220,10 @@ async fn print_open_tasks(
 fn add_identity_to_context(globals: &Globals, person: &PrincipalId, certificate: &Path) -> Result<(), Failure> {
     let context = globals.load_context()?;
     let key = certificate.with_extension("key");
-    let Some(path) = globals.context.as_deref().filter(|_| key.is_file()) else { return Ok(()) };
+    let Some(path) = globals.context.as_deref() else { return Ok(()) };
+    if !key.is_file() {
+        return Ok(());
+    }
     if context.identity(Some(person.as_str())).is_err() {
         let whole = |path: &Path| std::path::absolute(path).map_err(Failure::file_error_mapper("find", path));
         let files = IdentityFiles { certificate: whole(certificate)?, key: whole(&key)? };

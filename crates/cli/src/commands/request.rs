@@ -248,7 +248,7 @@ async fn show(globals: &Globals, client: &Client, it: &WireRequest) -> Result<()
     let steps = columns![it: Step;
         act: cell::code("act", &it.act), actor: it.by, when: cell::time(it.at_unix_ms), item: it.item_id,
         record: cell::record_from_wire(it.record_seq),
-        broken_off_at: cell::time(it.copy_ended_unix_ms.filter(|_| it.copy_broken_off)),
+        broken_off_at: cell::time(if it.copy_broken_off { it.copy_ended_unix_ms } else { None }),
     ];
     let mut history: Vec<_> = it.steps.iter().chain(&it.checks).collect();
     history.sort_by_key(|step| step.record_seq);

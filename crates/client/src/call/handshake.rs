@@ -231,7 +231,10 @@ impl Api {
     ) -> Result<Bytes, Refusal> {
         let mut needed = None;
         let fitted = shape::rewrite_message(shape, request, &mut |found| {
-            let Some(field) = found.field.filter(|_| !self.knows_field(found)) else { return Edit::Keep };
+            let Some(field) = found.field else { return Edit::Keep };
+            if self.knows_field(found) {
+                return Edit::Keep;
+            }
             let name = format!("{}.{}", found.within.name, field.name);
             if !DISPENSABLE.contains(&name.as_str()) {
                 needed.get_or_insert(field.name);

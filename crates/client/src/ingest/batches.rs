@@ -76,7 +76,8 @@ impl Batches {
         if !is_unknown() {
             return None;
         }
-        timeout(WAIT_MAX, self.probe.lock()).await.ok().filter(|_| is_unknown())
+        let guard = timeout(WAIT_MAX, self.probe.lock()).await.ok()?;
+        if is_unknown() { Some(guard) } else { None }
     }
 
     pub(super) fn may_batch_size(&self, size_bytes: u64) -> bool {

@@ -284,8 +284,11 @@ fn offer_addresses(offer: &Offer) -> Vec<&str> {
 fn request_view_fallback_button(v: &PageRequest, address: &str, refusal: &Refusal) -> Markup {
     let view =
         may::action_for_address(v, address).filter(|it| it.act == Act::ViewBegin.name() && it.object_id.is_empty());
-    let view = view.filter(|_| [Reason::ApprovalMissing, Reason::Restricted].contains(&refusal.reason));
-    view.map(|view| request_view_button(v, &view.item_ids)).unwrap_or_default()
+    let can_be_requested = [Reason::ApprovalMissing, Reason::Restricted].contains(&refusal.reason);
+    match view {
+        Some(view) if can_be_requested => request_view_button(v, &view.item_ids),
+        _ => Markup::default(),
+    }
 }
 
 fn button_html(v: &PageRequest, Button { address, words, .. }: &Button, class: &str) -> Markup {

@@ -206,7 +206,7 @@ async fn action_buttons(v: &PageRequest, case: &Case, items: &[Item]) -> Result<
 
 fn steps_html(v: &PageRequest, case: &Case) -> Markup {
     let ended = (case.state() != CaseState::Open).then(|| code_in_words(v, "outcome", case.outcome_word()).render());
-    let archived = case.archives.last().filter(|_| case.state() == CaseState::Archived);
+    let archived = if case.state() == CaseState::Archived { case.archives.last() } else { None };
     let either = |one: &str, other: &str| {
         t!(v, "case-first-or-second", first = v.role_display_name(one), second = v.role_display_name(other))
     };

@@ -223,7 +223,10 @@ pub(super) fn register_form_fields(v: &PageRequest, request: &Request) -> Vec<Fi
             Field::text(&id, &label)
         };
         let is_office = ["receiving_org", "applicant_unit", "viewer_org"].contains(&name.as_str());
-        approved.filter(|_| is_office).into_iter().fold(field, Field::with_initial_value)
+        match approved {
+            Some(approved) if is_office => field.with_initial_value(approved),
+            _ => field,
+        }
     };
     request.to_register.iter().map(field).collect()
 }

@@ -110,7 +110,9 @@ async fn show_editor_or_apply_edits(v: &PageRequest) -> Answer {
     };
     let (_turn, folder) = acquire_permit_and_scratch(v)?;
     let (film, unshown) = Box::pin(fetch_and_measure_original(v, &copy, (&item, &mut probed), &folder)).await?;
-    if let Some(unshown) = unshown.filter(|_| matches!(work, DerivationKind::Masked(_))) {
+    if let Some(unshown) = unshown
+        && matches!(work, DerivationKind::Masked(_))
+    {
         form(&probed).show_until_filled(v)?;
         return Err(v.invalid_input_error(unshown));
     }

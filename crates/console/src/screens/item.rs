@@ -150,11 +150,11 @@ async fn fetch_item(v: &PageRequest) -> Result<Item, Stop> {
 async fn add_activity_facts(v: &PageRequest, item: &Item, facts: Facts) -> Facts {
     let is_open = item.restriction.is_empty() && item.class() != Some(Class::StateSecret);
     let is_reached = parts::filter::units_in_reach(v).iter().any(|unit| unit.unit_id == item.unit_id);
-    let Some(activity_id) =
-        item.activity_ids.first().filter(|_| is_open && is_reached && v.has_role_for_act(Act::ActivityShow))
-    else {
+    let Some(activity_id) = item.activity_ids.first() else { return facts };
+    let may_read_activity = is_open && is_reached && v.has_role_for_act(Act::ActivityShow);
+    if !may_read_activity {
         return facts;
-    };
+    }
     // A station may name an activity that nobody has opened yet.
     let shown = v.call_cluster(ShowActivityRequest { activity_id: activity_id.clone() }).await;
     let Some(mut report) = shown.ok().and_then(|shown| shown.report) else { return facts };

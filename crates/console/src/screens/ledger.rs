@@ -69,7 +69,9 @@ async fn matching_records_html(v: &PageRequest) -> Result<Markup, Stop> {
     let mut before = end;
     while before > 0 && end - before < LOOKED_MAX && rows.len() < PAGE_ROWS {
         let mut stretch = fetch_records_before(v, before).await?;
-        while let Some(record) = stretch.pop().filter(|_| rows.len() < PAGE_ROWS) {
+        while let Some(record) = stretch.pop()
+            && rows.len() < PAGE_ROWS
+        {
             before = record.seq;
             if record.actor.contains(v.param("actor"))
                 && ["", record.act.as_str()].contains(&v.param("act"))

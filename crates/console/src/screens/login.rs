@@ -35,7 +35,7 @@ async fn log_in(v: &PageRequest) -> Answer {
 async fn show_login_page(v: &PageRequest) -> Answer {
     let shown = v.call_cluster(ShowConsolesRequest {}).await?;
     let rp_id = shown.rp_id;
-    let provider = shown.provider.filter(|_| v.console.sso_secret.is_some());
+    let provider = if v.console.sso_secret.is_some() { shown.provider } else { None };
     let browser = ensure_browser_cookie(v);
     let page = guard::random_token();
     let text = Text::from_assent(v, &derive_login_token(&browser, &page).open_login_request().assent()?);

@@ -367,7 +367,7 @@ fn is_requester_or_approver(request: &Request, person: &str) -> bool {
 }
 
 fn confirmation_deadline(approval: &Approval) -> Option<i64> {
-    approval.confirm_by_unix_ms.filter(|_| approval.confirmed_by.is_empty())
+    if approval.confirmed_by.is_empty() { approval.confirm_by_unix_ms } else { None }
 }
 
 fn requested_act(request: &Request) -> Option<RequestAct> {

@@ -82,7 +82,7 @@ impl Assistant {
         input: Stdio,
         file: Option<&Path>,
     ) -> Result<Child, Failure> {
-        let pack = model_pack_folder().filter(|_| self != Self::Tracker);
+        let pack = if self == Self::Tracker { None } else { model_pack_folder() };
         let mut command = match (self.program_from_environment(), self.program_in_model_pack()) {
             (Some(program), _) => Command::new(program),
             (None, Some(program)) => confine::clean_command_for_path(&program),

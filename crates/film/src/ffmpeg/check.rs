@@ -85,10 +85,11 @@ impl Film<'_> {
             let last = made.start_of_frame_at(Micros(i64::MAX)).unwrap_or_default();
             let pictures =
                 made.tracks.pictures.iter().filter_map(|track| Micros::parse(track.ffprobe_field("duration"))).max();
-            let own = pictures.filter(|_| made.tracks.sounds.is_empty() && made.tracks.zero > Micros(0));
+            let is_silent_and_late = made.tracks.sounds.is_empty() && made.tracks.zero > Micros(0);
+            let own = if is_silent_and_late { pictures } else { None };
             length = length.map(|length| last.max(own.unwrap_or(length - made.tracks.zero)));
         }
-        let length = length.filter(|_| self.streams.has_timeline);
+        let length = if self.streams.has_timeline { length } else { None };
         let mut checked = Checked {
             part: length.map(|length| (Offset::from_micros(start), Offset::from_micros(start + length))),
             notes: Vec::new(),
@@ -107,10 +108,12 @@ impl Film<'_> {
             let message = msg!("derive-tracks-differ", made = counts(has), meant = counts(meant));
             return Err(Failure::failed(message).or_hint(msg!("hint-import-derived-file")));
         }
+        let can_compare_ends = has == meant && length.is_some();
+        if !can_compare_ends {
+            return Ok(checked);
+        }
         let kinds = [msg!("the-picture-track"), msg!("the-sound-track")];
-        for ((kind, wanted), found) in
-            kinds.into_iter().zip(wanted).zip(found).filter(|_| has == meant && length.is_some())
-        {
+        for ((kind, wanted), found) in kinds.into_iter().zip(wanted).zip(found) {
             for (wanted, end) in wanted.into_iter().zip(found) {
                 let end = start + end;
                 let kind = kind.clone();

@@ -49,8 +49,10 @@ impl Mask {
         let keys: usize = self.boxes.iter().map(|one| one.0.len()).sum();
         let fits = keys <= KEYS_MAX && self.boxes.len() + self.muted.len() <= PARTS_MAX;
         let starts = self.boxes.iter().map(|one| one.time_span().0).chain(self.muted.iter().map(|one| one.0));
-        let last = starts.max().filter(|_| fits).map(|last| last.max(self.start.unwrap_or_default()));
-        last.ok_or_else(|| Failure::usage(msg!("mask-size", max = PARTS_MAX, keys = KEYS_MAX)))
+        match starts.max() {
+            Some(last) if fits => Ok(last.max(self.start.unwrap_or_default())),
+            _ => Err(Failure::usage(msg!("mask-size", max = PARTS_MAX, keys = KEYS_MAX))),
+        }
     }
 
     /// A box that hides nothing is a mistake in its positions, and what it was meant for would be seen.
@@ -129,8 +131,10 @@ impl Mask {
     /// Forms read these words.
     pub(super) fn summary(&self, tracks: &Tracks) -> String {
         let part = if self.start.is_some() || self.end.is_some() { ", a part" } else { "" };
-        let track = tracks.chosen_track_numbers().picture.filter(|_| tracks.pictures.len() > 1);
-        let track = track.map(|number| format!(", picture track: {number}")).unwrap_or_default();
+        let track = match tracks.chosen_track_numbers().picture {
+            Some(number) if tracks.pictures.len() > 1 => format!(", picture track: {number}"),
+            _ => String::new(),
+        };
         format!("(black boxes: {}, muted stretches: {}{part}{track})", self.boxes.len(), self.muted.len())
     }
 

@@ -20,12 +20,8 @@ impl Film<'_> {
         let key = keys.last().ok_or_else(|| Failure::failed(msg!("derive-no-picture")))?;
         let until = wanted.max(key.shown) + Micros(1_000_000);
         // From one key frame earlier, because a seek can land behind its target.
-        let seek = keys
-            .iter()
-            .rev()
-            .nth(1)
-            .filter(|_| keys.len() > 2)
-            .map(|key| format!(" -seek_timestamp 1 -noaccurate_seek -ss {}", key.stored));
+        let earlier_key = if keys.len() > 2 { keys.iter().rev().nth(1) } else { None };
+        let seek = earlier_key.map(|key| format!(" -seek_timestamp 1 -noaccurate_seek -ss {}", key.stored));
         let list = format!(
             "-map 0:{} -vf settb=AVTB,trim=end_pts={},scale=2:2 -fps_mode passthrough -enc_time_base 1:1000000 -f framecrc pipe:1",
             picture.index, until.0
@@ -39,7 +35,10 @@ impl Film<'_> {
             };
             // A seek into the middle of a group of pictures causes errors that the file does not have.
             let is_clean = !self.new_ffmpeg_job(&input, &list).run_with_line_callback(note).await? || seek.is_empty();
-            let Some(first) = found.filter(|_| is_clean) else { continue };
+            if !is_clean {
+                continue;
+            }
+            let Some(first) = found else { continue };
             let shown = Offset::from_micros(first - tracks.zero);
             let shape = if picture.has_square_pixels() { "" } else { "scale=iw*sar:ih,setsar=1," };
             let filters = format!(

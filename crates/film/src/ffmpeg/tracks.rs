@@ -157,7 +157,10 @@ impl Tracks {
     #[must_use]
     pub fn describe_late(&self) -> Vec<Message> {
         self.describe_each_with(|track, kind, number| {
-            let position = Offset::from_micros(track.late_start().filter(|_| track.is_playable)?);
+            if !track.is_playable {
+                return None;
+            }
+            let position = Offset::from_micros(track.late_start()?);
             Some(msg!("track-begins-at", kind = kind.clone(), number, position))
         })
     }

@@ -288,7 +288,9 @@ impl Running {
     pub(super) async fn wait_and_report_success(&mut self) -> io::Result<bool> {
         let mut status = self.child.wait().await?;
         // The second run takes a first that breaks off for the end of the film.
-        if let Some(feeder) = self.feeder.as_mut().filter(|_| status.success()) {
+        if let Some(feeder) = &mut self.feeder
+            && status.success()
+        {
             status = feeder.wait().await?;
         }
         if !status.success() {
@@ -385,7 +387,8 @@ impl ProbedFile {
             ends = (format!(",trim=end={length_s:.3}"), format!(",atrim=end={length_s:.3}"));
         }
         // ffmpeg would wait for a sound that has ended, too. The margin covers its last packet.
-        let last_ms = sound.and_then(|track| track.late.as_ref()?.last_ms).filter(|_| !self.tracks.may_have_more);
+        let last_ms =
+            if self.tracks.may_have_more { None } else { sound.and_then(|track| track.late.as_ref()?.last_ms) };
         if picture.is_some() && last_ms.is_some_and(|last_ms| from_s > last_ms as f64 / 1000.0 + 1.0) {
             sound = None;
         }

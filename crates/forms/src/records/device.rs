@@ -94,13 +94,10 @@ fn describe_entry_details(entry: &DeviceEntry) -> String {
         let own = chinese::word_for_code("facts", &format!("{name}={text}"));
         let (words, text) = own.split_once('=').unwrap_or((name, text));
         let words = if words == name { Lang::Zh.field_label("facts", name) } else { words.to_owned() };
-        format!(
-            "{words}：{}",
-            text.parse()
-                .ok()
-                .filter(|_| text.contains('T'))
-                .map_or_else(|| text.to_owned(), |at: UnixMillis| time(at.0))
-        )
+        match text.parse::<UnixMillis>() {
+            Ok(at) if text.contains('T') => format!("{words}：{}", time(at.0)),
+            _ => format!("{words}：{text}"),
+        }
     });
     details
         .chain(entry.findings.iter().map(|finding| chinese::word_for_code("finding", finding)))

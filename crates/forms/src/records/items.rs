@@ -457,7 +457,10 @@ fn matter_cells(item: &Item, hit: &Hit) -> FieldValues {
 
 /// None if the item does not count as a recording of the activity, or its words are not the caller's to see.
 fn activity_cells(reader: &Reader<'_>, item: &Item, report: &ActivityReport) -> Option<FieldValues> {
-    let activity = report.activity.as_ref().filter(|_| !item.file_name.is_empty())?;
+    let activity = report.activity.as_ref()?;
+    if item.file_name.is_empty() {
+        return None;
+    }
     let placed = report.items.iter().find(|placed| placed.item_id == item.item_id && placed.counts)?;
     let phase = placed.phase.and_then(|phase| activity.phases.get(usize::try_from(phase).ok()?.checked_sub(1)?));
     let names: Vec<_> = activity.officers.iter().map(|officer| officer.name.as_str()).collect();

@@ -76,7 +76,7 @@ fn parse_basis(text: &str) -> Option<Message> {
 fn parse_query_condition(text: &str) -> Option<Message> {
     let (name, value) = text.split_once('=')?;
     let is_ours = ["unit", "device", "activity", "from", "to"].contains(&name);
-    let name = words::find_column_head(Lang::Zh, name).filter(|_| is_ours).unwrap_or(name);
+    let name = if is_ours { words::find_column_head(Lang::Zh, name).unwrap_or(name) } else { name };
     Some(Message::text(format!("{name}={}", translate_stored_value(value))))
 }
 

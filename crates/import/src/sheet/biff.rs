@@ -82,7 +82,9 @@ pub(super) fn read_links_formats_and_size(stream: &[u8]) -> Option<Outline> {
             (kind @ (BOUND_SHEET | NAME), mut data) => {
                 globals.longest_name = globals.longest_name.max(*data.0.get(if kind == NAME { 3 } else { 6 })?);
                 outline.memory_bytes += NAME_BYTES;
-                starts.extend(data.read_u32_length().filter(|_| kind == BOUND_SHEET));
+                if kind == BOUND_SHEET {
+                    starts.extend(data.read_u32_length());
+                }
             }
             (FORMAT, mut data) => {
                 let id = data.read_u16()?;

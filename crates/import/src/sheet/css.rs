@@ -34,8 +34,12 @@ impl Rules {
             let style = piece.replace(char::is_whitespace, "");
             let selectors = std::mem::take(&mut selectors);
             let each = || selectors.split(',').map(|selector| selector.trim().to_owned());
-            self.hiding.extend(each().filter(|_| hides_content(&style)));
-            self.striking.extend(each().filter(|_| strikes_out(&style)));
+            if hides_content(&style) {
+                self.hiding.extend(each());
+            }
+            if strikes_out(&style) {
+                self.striking.extend(each());
+            }
             depth = depth.saturating_sub(1);
         }
     }

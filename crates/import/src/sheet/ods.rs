@@ -109,8 +109,9 @@ fn read_row(xml: &mut Xml<'_>, strikes: &Strikes) -> Result<Vec<Found>, Unread> 
                 column = columns.end;
                 let Shown { text, link, is_struck } = read_shown_text(xml, strikes)?;
                 // A merged cell can keep the values that it covers.
-                let cell = parse_cell_value(&tag, &text).filter(|_| tag.local_name().into_inner() == "table-cell");
-                if cell.is_none() {
+                let is_covered = tag.local_name().into_inner() != "table-cell";
+                let cell = parse_cell_value(&tag, &text);
+                if cell.is_none() || is_covered {
                     continue;
                 }
                 let formula = attribute(&tag, "formula").unwrap_or_default();

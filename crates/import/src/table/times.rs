@@ -259,7 +259,8 @@ fn unit_ms(word: &str) -> Option<i64> {
 }
 
 fn parse_decimal(text: &str) -> Option<f64> {
-    text.parse().ok().filter(|_| text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.'))
+    let is_plain = text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+    if is_plain { text.parse().ok() } else { None }
 }
 
 /// As in `3/2/2026` and `02.03.26`.

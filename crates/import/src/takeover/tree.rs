@@ -161,7 +161,10 @@ fn list_files(root: &Path) -> Result<Vec<File>, Failure> {
     let mut files = Vec::new();
     let mut folders = vec![root.to_owned()];
     let file = |path: &Path, kind| {
-        let within = path.strip_prefix(root).ok().filter(|_| path != root).unwrap_or_else(|| Path::new("."));
+        let within = match path.strip_prefix(root) {
+            Ok(within) if path != root => within,
+            _ => Path::new("."),
+        };
         File { path: within.into(), kind, is_in_index: false }
     };
     while let Some(folder) = folders.pop() {

@@ -69,11 +69,13 @@ fn collect_used_help_entries(command: &clap::Command, entries: &[String], lang: 
         };
         read.insert(find(id).unwrap_or_else(|| panic!("{lang:?} has no {own}.{id}")));
         read.extend(arg.get_possible_values().iter().filter_map(|value| find(&format!("{id}-{}", value.get_name()))));
-        for name in help::value_names(arg).iter().filter(|_| !arg.is_hide_set() && !command.is_hide_set()) {
-            assert!(
-                has_chinese_and_no_spaces(name) || help::chinese_value_name(name).is_some(),
-                "{own}.{id}: names-of-values has no {name}"
-            );
+        if !arg.is_hide_set() && !command.is_hide_set() {
+            for name in &help::value_names(arg) {
+                assert!(
+                    has_chinese_and_no_spaces(name) || help::chinese_value_name(name).is_some(),
+                    "{own}.{id}: names-of-values has no {name}"
+                );
+            }
         }
     }
     for below in command.get_subcommands() {

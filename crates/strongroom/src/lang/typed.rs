@@ -37,8 +37,8 @@ pub(crate) fn replace_chinese_word_with_code(line: &[OsString], error: &Error) -
     // Profiles write their codes with underscores.
     let code = code.or_else(|| known.iter().find(|code| **code == said.replace('_', "-")).cloned());
     let code = code.or_else(|| chinese::code_for_word(&known, &said));
-    let code = code
-        .or_else(|| guess_role_from_office_name(&said).filter(|_| argument.starts_with("--role")).map(str::to_owned));
+    let role = || if argument.starts_with("--role") { guess_role_from_office_name(&said) } else { None };
+    let code = code.or_else(|| role().map(str::to_owned));
     let code = code.or_else(|| to_half_width_if_not_chinese(&said))?;
     replace_argument_value(line, &argument, &said, &code)
 }

@@ -154,7 +154,9 @@ impl States {
     /// Adds the newest backup of a folder. Only its rows tell its history, so it is unpacked `below` a folder.
     pub(super) async fn add_backup(&mut self, path: &Path, below: &Path) -> Result<(), Failure> {
         let found = backups::read_backups_in_or_beside(path)?;
-        if let Some(file) = found.damaged_heads().first().filter(|_| path.is_dir()) {
+        if let Some(file) = found.damaged_heads().first()
+            && path.is_dir()
+        {
             return Err(Failure::from(BackupError::Damaged(file.clone())).or_hint(msg!("hint-name-complete-backup")));
         }
         let stored = backups::choose_backup(&found, path)?;

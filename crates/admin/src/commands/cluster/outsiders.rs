@@ -112,7 +112,9 @@ impl TimeAuthority {
 async fn show_stamps(globals: &Globals, limit: usize, to: Option<&Path>) -> Result<(), Failure> {
     let client = globals.connect_client(UsualRole::Ops)?;
     let mut listed = client.ask(ListTimeStampsRequest::default()).await?;
-    while let Some(last) = listed.stamps.last().filter(|_| listed.stamps.len() <= limit) {
+    while let Some(last) = listed.stamps.last()
+        && listed.stamps.len() <= limit
+    {
         let older = client.ask(ListTimeStampsRequest { before_seq: last.record_seq }).await?.stamps;
         if older.is_empty() {
             break;

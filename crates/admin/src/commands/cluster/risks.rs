@@ -124,7 +124,8 @@ fn duration_cell(ms: u64) -> Cell {
 /// Unknown while something is left and nothing moves.
 pub(super) fn time_left_cell(repair: &strongroom_proto::cluster::ShowRepairResponse) -> Cell {
     let is_known = repair.left_bytes == 0 || repair.rate_bytes > 0;
-    strongroom_i18n::traffic::duration_cell(i64::try_from(repair.left_ms).ok().filter(|_| is_known))
+    let left_ms = if is_known { i64::try_from(repair.left_ms).ok() } else { None };
+    strongroom_i18n::traffic::duration_cell(left_ms)
 }
 
 /// How full disks are now, and how full they are to be.

@@ -144,7 +144,7 @@ fn describe_encryption_at_rest(nodes: &[NodeStatus]) -> impl Iterator<Item = Mes
     };
     let plain = those(|node| node.kind != NodeKind::Storage.name() && node.metadata_encrypted == Some(false));
     let wrapped = those(|node| matches!(node.key_place(), Some(KeyPlace::Device | KeyPlace::DeviceAway)));
-    let in_files = those(|node| node.key_place() == Some(KeyPlace::File)).filter(|_| wrapped.is_some());
+    let in_files = if wrapped.is_some() { those(|node| node.key_place() == Some(KeyPlace::File)) } else { None };
     let remarks = [
         plain.map(|nodes| msg!("status-metadata-not-encrypted", nodes)),
         wrapped.map(|nodes| msg!("status-keys-under-device", nodes)),

@@ -72,7 +72,8 @@ impl Narrator {
         let told = refused.render(lang);
         let mut lines = told.lines().filter(|line| !left_out.iter().any(|label| line.starts_with(label)));
         let cause = lines.next();
-        let article = lines.next().filter(|_| Rule::from_id(refused.rule_id()).is_none());
+        let is_general_rule = Rule::from_id(refused.rule_id()).is_some();
+        let article = if is_general_rule { None } else { lines.next() };
         cause.into_iter().chain(article).try_for_each(|line| self.print_indented(line))
     }
 

@@ -66,7 +66,10 @@ impl Stage {
 
     /// It ends none on a stage that is kept.
     pub(super) fn end_processes(&self) {
-        for cluster in self.existing_clusters().filter(|_| !self.is_kept) {
+        if self.is_kept {
+            return;
+        }
+        for cluster in self.existing_clusters() {
             process::kill_all([StationFolder::for_cluster(&cluster)].into_iter());
             process::kill_all(console::all_consoles(&cluster));
             process::kill_all(cluster.nodes());

@@ -55,11 +55,13 @@ pub(super) async fn check(report: &mut Report) {
     let mut programs: Vec<_> = ["ffmpeg", "ffprobe", "genisoimage"]
         .map(|name| (name, programs::find_or_bundled_path(name), "-version"))
         .into();
-    if has_ffmpeg && let Some(said) = describe_ffmpeg_faults().await {
-        report.add_finding("programs", Warning, said);
-    }
-    for assistant in Assistant::ALL.into_iter().filter(|_| has_ffmpeg) {
-        check_assistant(report, assistant).await;
+    if has_ffmpeg {
+        if let Some(said) = describe_ffmpeg_faults().await {
+            report.add_finding("programs", Warning, said);
+        }
+        for assistant in Assistant::ALL {
+            check_assistant(report, assistant).await;
+        }
     }
     match Printer::find(None) {
         Ok(printer) => programs.push(("typst", printer.typst_path().to_owned(), "--version")),
@@ -103,9 +105,8 @@ pub(crate) async fn describe_ffmpeg_faults() -> Option<Message> {
 /// Logs what a service that starts on this machine lacks. It starts all the same: footage must still be taken in.
 pub(crate) fn log_platform_faults() {
     let platform = Platform::detect();
-    for fault in
-        platform.too_old_warnings().into_iter().chain(platform.swap_warning().filter(|_| !platform.can_deny_swap))
-    {
+    let swap_fault = if platform.can_deny_swap { None } else { platform.swap_warning() };
+    for fault in platform.too_old_warnings().into_iter().chain(swap_fault) {
         tracing::warn!(fault = fault.render_english(), "this machine lacks something");
     }
 }

@@ -35,7 +35,7 @@ pub(super) async fn write_item_list(globals: &Globals, client: &Client, id: Batc
         text += &lines;
     }
     bar.finish_and_clear();
-    let digest = digest.filter(|_| whole.batch_count > 0);
+    let digest = if whole.batch_count > 0 { digest } else { None };
     if digest.is_some_and(|digest| digest.as_bytes()[..] != whole.list_sha256) {
         return Err(
             Failure::failed(msg!("series-list-differs", series = id)).or_hint(msg!("hint-operator-must-investigate"))

@@ -181,8 +181,8 @@ fn outcome_json(asked: &Ingest, outcome: &Outcome) -> Value {
             return keys![file, error: failure.message(), reason: failure.reason().map(cell::text)].to_json();
         }
     };
-    let differences = differences_from_sealed(asked, &item.sealed_as).into_iter().filter(|_| item.already_ingested);
-    let otherwise = differences.map(|it| (it.what, Cell::Named(keys![it; sealed, given])));
+    let differences = if item.already_ingested { differences_from_sealed(asked, &item.sealed_as) } else { Vec::new() };
+    let otherwise = differences.into_iter().map(|it| (it.what, Cell::Named(keys![it; sealed, given])));
     let fields = keys![item;
         file: file, item, size_bytes, blake3, sha256, sealed_at, record, receipt: receipt_path(item), already_ingested,
         quarantined: item.sealed_as.quarantined, findings: item.sealed_as.findings, copy_of, lost_as,

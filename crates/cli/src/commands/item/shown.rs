@@ -45,9 +45,9 @@ pub(super) fn show_item(globals: &Globals, item: &Item, names: &ItemNames) -> Re
         let lost = loss.lost_bytes;
         let size = loss.size_bytes;
         let record = loss.record_seq;
-        match loss.signatures.last().filter(|_| loss.written_off) {
-            Some(signed) => msg!("item-loss-written-off", lost, size, record = signed.record_seq),
-            None => msg!("item-loss-open", lost, size, record),
+        match loss.signatures.last() {
+            Some(signed) if loss.written_off => msg!("item-loss-written-off", lost, size, record = signed.record_seq),
+            _ => msg!("item-loss-open", lost, size, record),
         }
     });
     let recovered =

@@ -136,7 +136,7 @@ pub(super) async fn export_retention_rows(globals: &Globals, auditor: &Auditor, 
             return Err(Failure::failed(msg!("ledger-export-node-behind")).or_hint(msg!("hint-retry-ledger-export")));
         }
         size = page.ledger_size;
-        let last = page.rows.last().map(|row| row.key.clone()).filter(|_| !page.is_last);
+        let last = if page.is_last { None } else { page.rows.last().map(|row| row.key.clone()) };
         lines.write_json_line(&RowsLine {
             ledger_size: size,
             after: hex::encode(&after),

@@ -115,7 +115,9 @@ fn replay_and_compare(records: &Path, rows: Option<&Path>, policy: Option<&str>)
         return Err(Failure::failed(msg!("ledger-export-truncated", expected = audit.head.size, count = audit.next)));
     }
     let is_whole = audit.difference.is_none();
-    if let Some(seq) = audit.replay.first_unmigrated_digest().filter(|_| is_whole) {
+    if let Some(seq) = audit.replay.first_unmigrated_digest()
+        && is_whole
+    {
         return Err(Failure::failed(msg!("recompute-migration-missing", record = seq.0))
             .or_hint(msg!("hint-migrate-and-export")));
     }
@@ -123,7 +125,7 @@ fn replay_and_compare(records: &Path, rows: Option<&Path>, policy: Option<&str>)
         records: audit.next,
         rows: is_whole.then_some(audit.replay.row_hash_sum().rows),
         passkey_signatures: audit.replay.passkeys().verified_count(),
-        compared: compared.filter(|_| is_whole),
+        compared: if is_whole { compared } else { None },
         checkpoint: audit.head.size,
         trust: if policy.is_some() { "trusted" } else { "self-consistent" },
         digests: audit.digests,

@@ -234,7 +234,10 @@ fn parse_authorization_code(address: &str, state: &str) -> Result<String, Failur
             Message::quoted([error].into_iter().chain(value("error_description")).collect::<Vec<_>>().join(": "));
         return Err(failure_from_refusal(openid::provider_unusable_refusal(msg!("sso-provider-refused", code))));
     }
-    value("code").filter(|_| value("state").as_deref() == Some(state)).ok_or_else(invalid)
+    match value("code") {
+        Some(code) if value("state").as_deref() == Some(state) => Ok(code),
+        _ => Err(invalid()),
+    }
 }
 
 /// A refusal's own remedy is for somebody at the login page.

@@ -230,7 +230,10 @@ pub(super) async fn attach_items(v: &PageRequest) -> Answer {
     let title = v.translate("ui-attach-to-activity");
     let items = pick::require_picked_items(v, title).await?;
     // An item goes only into an activity of its own unit.
-    let unit_id = items.first().filter(|_| v.me.unit.is_empty()).map(|item| item.unit_id.clone()).unwrap_or_default();
+    let unit_id = match items.first() {
+        Some(item) if v.me.unit.is_empty() => item.unit_id.clone(),
+        _ => String::new(),
+    };
     let recent = v.call_cluster(ListActivitiesRequest { unit_id, ..Default::default() }).await?.reports;
     let recent = recent
         .into_iter()

@@ -77,6 +77,7 @@ pub(super) async fn record_interruption(v: &PageRequest) -> Answer {
         Field::number("second", v.translate("activity-second-at-which-spoken")).optional(),
     ];
     let has_one_way = stated.as_ref().is_some_and(|stated| !stated.voice_note && stated.gaps.is_empty());
+    let takes_voice_note = stated.as_ref().is_none_or(|stated| stated.voice_note);
     let takes_paper = has_one_way && stated.as_ref().is_some_and(|stated| stated.statement);
     let takes_report = has_one_way && stated.as_ref().is_some_and(|stated| stated.report_to.is_some());
     activity_form(v, &one, v.translate("activity-explain-interruption"))
@@ -87,7 +88,7 @@ pub(super) async fn record_interruption(v: &PageRequest) -> Answer {
         .with_field(Field::date_time("to", v.translate("activity-resumed-at")))
         .with_field(pick::code_field("cause", v.translate("ui-cause"), &causes))
         .with_field(Field::text_area("text", v.translate("activity-what-happened")))
-        .with_fields(voice.into_iter().filter(|_| stated.as_ref().is_none_or(|stated| stated.voice_note)))
+        .with_fields(if takes_voice_note { Vec::from(voice) } else { Vec::new() })
         .with_fields([
             if takes_paper { paper } else { paper.optional() },
             if takes_report { reported } else { reported.optional() },

@@ -20,11 +20,11 @@ use crate::{pick, url};
 pub(super) async fn open_case(v: &PageRequest) -> Answer {
     let title = v.translate("case-open-case");
     let items = v.fetch_items_for_cards(&v.parse_item_ids()?).await;
-    let unit = match items.first().filter(|_| v.me.unit.is_empty()) {
-        Some(item) => {
+    let unit = match items.first() {
+        Some(item) if v.me.unit.is_empty() => {
             Field::dropdown("unit", v.translate("ui-unit"), v.unit_choices()).with_initial_value(&item.unit_id)
         }
-        None => pick::unit_field(v),
+        _ => pick::unit_field(v),
     };
     Form::new(title, "/cases")
         .with_introduction(

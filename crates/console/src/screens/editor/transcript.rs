@@ -75,7 +75,9 @@ pub(super) async fn edit_transcript(v: &PageRequest) -> Answer {
     if v.is_submitted() && v.has_param("discard") {
         copy.lock_editing_state().drafting.remove(&index);
         drafting = None;
-    } else if let Some(drafting) = drafting.as_ref().filter(|_| !v.is_submitted()) {
+    } else if let Some(drafting) = &drafting
+        && !v.is_submitted()
+    {
         (lines, is_by_machine) = (drafting.order.typed.clone(), drafting.order.is_typed_by_machine);
     } else if v.is_submitted() {
         match work().await {
@@ -104,9 +106,11 @@ pub(super) async fn edit_transcript(v: &PageRequest) -> Answer {
             .buttons {
                 button.btn.go #keep { (v.translate("editor-keep-it")) }
                 button.btn name="print" value="yes" { (v.translate("editor-keep-and-download-pdf")) }
-                @for draft in drafts.iter().filter(|_| lines.is_empty() && drafting.is_none()) {
-                    button.btn name="load" value=(hex::encode(&draft.item_id)) {
-                        (v.translate("editor-check-draft")) (parts::user_text_html(&parts::item_name(v, draft)))
+                @if lines.is_empty() && drafting.is_none() {
+                    @for draft in &drafts {
+                        button.btn name="load" value=(hex::encode(&draft.item_id)) {
+                            (v.translate("editor-check-draft")) (parts::user_text_html(&parts::item_name(v, draft)))
+                        }
                     }
                 }
             }

@@ -75,7 +75,7 @@ fn reason_html(v: &PageRequest, reason: &RetentionReason, item: &Item) -> Markup
     }
     // Where a reason rests on an article, the cluster puts its words last.
     let floor = text.split_once("起算。").map(|(said, article)| (&text[..said.len() + "起算".len()], article));
-    let parted = text.rsplit_once("; ").or(floor).filter(|_| reason.rule.starts_with("R-"));
+    let parted = if reason.rule.starts_with("R-") { text.rsplit_once("; ").or(floor) } else { None };
     let (said, article) = parted.unwrap_or((&text, ""));
     let until = time::format_last_day(v, reason.until_unix_ms);
     html! {

@@ -87,7 +87,7 @@ pub(super) async fn decision_panel_html(
     };
     let is_done = playlist.films.iter().all(|film| !playlist.awaits_verdict(&film.item));
     // Four films can be on the screen, and a verdict is on one of them.
-    let judged = playlist.find_film(&item.item_id).filter(|_| playlist.request.request_id.is_empty());
+    let judged = if playlist.request.request_id.is_empty() { playlist.find_film(&item.item_id) } else { None };
     let judged = judged.map(|film| {
         format!("{} {}", cameras::describe_camera(v, playlist, film), cameras::format_time_of_day(film.from_ms))
     });

@@ -149,7 +149,9 @@ pub(super) async fn switch_to_film(v: &PageRequest, sitting: &Arc<Sitting>, id: 
 
     let play = if v.has_param(ASKED) { v.param("play") } else { "yes" };
     let mut query = vec![("at", v.param("at")), ("play", play), ("words", words.map_or("", |_| v.param("words")))];
-    query.extend(tiles.iter().filter(|_| tiles.len() > 1).map(|tile| ("camera", tile.named.item.device_id.as_str())));
+    if tiles.len() > 1 {
+        query.extend(tiles.iter().map(|tile| ("camera", tile.named.item.device_id.as_str())));
+    }
     Ok(Reply::redirect(&url::with_query(&format!("/viewing/{}", shown[0]), &query)))
 }
 
@@ -226,6 +228,9 @@ fn first_unfinished_film<'a>(scope: &Scope, playlist: &'a Playlist, ways: &Ways)
 
 /// The reason that the occasion itself gives. A use of a grant is never spent without a question.
 fn implied_view_reason(v: &PageRequest, scope: &Scope, playlist: &Playlist, film: &Film) -> Option<String> {
+    if ways::is_wholly_lost(&film.item) {
+        return None;
+    }
     let me = &v.me.name;
     let visit = playlist.visits.get(&film.visit).and_then(|report| report.activity.as_ref());
     let has_sent = film.item.sent_by == *me && v.me.roles.contains(&Role::Recorder);
@@ -240,7 +245,6 @@ fn implied_view_reason(v: &PageRequest, scope: &Scope, playlist: &Playlist, film
         Scope::Inspection(id) => Some(t!(REGISTER, "player-reason-inspection", id)),
         Scope::List(_) => Some(t!(REGISTER, "player-reason-list", document = playlist.document.as_str())),
     }
-    .filter(|_| !ways::is_wholly_lost(&film.item))
 }
 
 fn begin_view_form(

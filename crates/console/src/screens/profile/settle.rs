@@ -51,16 +51,18 @@ pub(super) async fn ask_and_propose_unspecified_rules(v: &PageRequest) -> Answer
         let rule = reset_section_as_decided(v, &mut toml["acts"][act], Rule::C5);
         let [requesters, approvers, executors] =
             ["requesters", "approvers", "executors"].map(|name| Array::from_iter(v.param_values(name)));
-        rule["approvers"] = match approvers.get(0).filter(|_| approvers.len() == 1) {
-            Some(only) => value(only.clone()),
-            None => value(InlineTable::from_iter([("any", approvers)])),
+        rule["approvers"] = match approvers.get(0) {
+            Some(only) if approvers.len() == 1 => value(only.clone()),
+            _ => value(InlineTable::from_iter([("any", approvers)])),
         };
         (rule["requesters"], rule["executors"]) = (value(requesters), value(executors));
         for name in ["valid-days", "uses"] {
             rule[name] = value(v.parse_param::<i64>(name)?);
         }
     }
-    if let Some(months) = v.parse_optional_param::<i64>("months")?.filter(|_| !has_floor) {
+    if let Some(months) = v.parse_optional_param::<i64>("months")?
+        && !has_floor
+    {
         reset_section_as_decided(v, &mut toml["floor"], Rule::C4)["months"] = value(months);
     }
     if toml.to_string() == text {

@@ -103,7 +103,9 @@ async fn build_table(v: &PageRequest, figure: Figure, all: &[Counted]) -> Table 
 
 fn describe_row_detail(v: &PageRequest, figure: Figure, one: &Counted) -> String {
     let is = |figures: &[Figure]| figures.contains(&figure);
-    if let Some(due) = one.due_unix_ms.filter(|_| is(&[Figure::Late, Figure::DockedInTime, Figure::LabelledLate])) {
+    if let Some(due) = one.due_unix_ms
+        && is(&[Figure::Late, Figure::DockedInTime, Figure::LabelledLate])
+    {
         t!(v, "inbox-span-late", span = time::format_rough_duration(v, one.at_unix_ms.saturating_sub(due)))
     } else if is(&[Figure::NotMet]) {
         v.join_words(one.detail.split(',').map(|head| v.agency_word_for_code(Of::Head, head)))

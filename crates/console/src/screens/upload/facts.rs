@@ -56,7 +56,9 @@ pub(super) async fn probe_file_blocks(v: &PageRequest) -> Answer {
         }
         Ok(())
     });
-    if let Some(lacking) = lacking.filter(|_| blocks.len() < BLOCKS_MAX) {
+    if let Some(lacking) = lacking
+        && blocks.len() < BLOCKS_MAX
+    {
         let end = lacking.end.max(lacking.start + blocks.len() as u64).min(size_bytes.div_ceil(BLOCK_BYTES));
         let more = (lacking.start..end).filter(|number| !blocks.contains_key(number)).take(BLOCKS_MAX - blocks.len());
         return urlencoded_answer(&[("more", &more.map(|number| format!("{number}.")).collect::<String>())]);
@@ -108,7 +110,9 @@ pub(super) fn description_from_form(v: &PageRequest) -> Result<OriginalDescripti
     let read = hex::decode(v.param("read")).ok().and_then(|bytes| OriginalDescription::decode(bytes.as_slice()).ok());
     let OriginalDescription { recorded_start_unix_ms, recorded_end_unix_ms, media_type, mut facts, .. } =
         read.ok_or_else(|| incomplete_facts_error(v))?;
-    if let Some(facts) = facts.as_mut().filter(|_| v.has_param("recording")) {
+    if let Some(facts) = &mut facts
+        && v.has_param("recording")
+    {
         facts.companion_of_item_id = v.parse_item_id("recording")?;
     }
     Ok(OriginalDescription { recorded_start_unix_ms, recorded_end_unix_ms, media_type, facts, ..Default::default() })

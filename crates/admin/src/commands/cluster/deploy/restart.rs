@@ -60,7 +60,9 @@ impl Restarts {
             .map(|one| one.node)
             .collect();
         let is_awaited = |other: &&NodeStatus| other.is_unreachable() && !lost.contains(&other.name);
-        if let Some(away) = others.find(is_awaited).filter(|_| self.pause_uploads) {
+        if let Some(away) = others.find(is_awaited)
+            && self.pause_uploads
+        {
             return Err(Failure::failed(msg!("upgrade-other-node-down", node = away.name)));
         }
         let request = parse_stop_request(std::slice::from_ref(&known.name))?;

@@ -94,7 +94,9 @@ impl Run {
         let key = known.as_ref().map(|file| file.order.plan.key.to_string());
         let is_begun = machines.iter().any(|machine| machine.has_applied_order(key.as_deref()));
         let serving = guards::restored_nodes_or_require_outage(globals, &machines, is_begun).await?;
-        if let Some(file) = known.as_ref().filter(|_| !is_begun) {
+        if let Some(file) = &known
+            && !is_begun
+        {
             guards::require_same_sources(&self, output, file)?;
         }
         let is_open = |machine: &&Machine<'_>| match machine.node {

@@ -167,8 +167,11 @@ impl Upgrade {
         }
         let is_all = self.district.is_empty();
         let nodes = inventory.nodes.iter().filter(|node| is_all || self.district.contains(&node.district.0));
-        let consoles = inventory.consoles.iter().filter(|_| is_all).map(|it| (it.host(), "strongroom-console", None));
-        Ok(nodes.map(|node| (node.host(), "strongroom", Some(node))).chain(consoles).collect())
+        let mut services: Vec<_> = nodes.map(|node| (node.host(), "strongroom", Some(node))).collect();
+        if is_all {
+            services.extend(inventory.consoles.iter().map(|it| (it.host(), "strongroom-console", None)));
+        }
+        Ok(services)
     }
 
     fn should_hold_rules(&self) -> bool {

@@ -136,7 +136,9 @@ impl Source<'_> {
             }
             Self::Archive(place) => {
                 let mut words = vec!["archive".to_owned(), "load".to_owned(), (*place).to_owned()];
-                if let Some(file) = run.credentials.as_ref().filter(|_| place.contains("://")) {
+                if let Some(file) = &run.credentials
+                    && place.contains("://")
+                {
                     words.push(format!("--credentials={}", machine.copy_to_work_folder(file, "credentials")?));
                     words.push(format!("--region={}", run.region));
                 }
