@@ -5,6 +5,8 @@ use std::time::Duration;
 use strongroom_client::{Client, ClientSettings, Context, Failure};
 
 use strongroom_proto::cluster::{NodeStatus, ShowStatusResponse};
+use strongroom_topology::NodeKind;
+use strongroom_types::states::NodeHealth;
 use strongroom_types::{Message, msg, with_causes};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Instant, sleep, timeout};
@@ -105,11 +107,12 @@ fn first_fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Messag
     if known < nodes {
         return Some(msg!("dev-nodes-not-all-registered", registered = known, total = nodes));
     }
-    let bad = status.nodes.iter().find(|node| node.state != "healthy" && healthy.contains(&node.name));
+    let is_unwell = |node: &&NodeStatus| node.state() != Some(NodeHealth::Healthy);
+    let bad = status.nodes.iter().find(|node| is_unwell(node) && healthy.contains(&node.name));
     if let Some(node) = bad {
         return Some(msg!("dev-node-state", node = node.name, state = Message::term(&node.state)));
     }
-    let is_alone = |node: &&NodeStatus| node.kind == "storage" && node.steward.is_empty();
+    let is_alone = |node: &&NodeStatus| node.kind == NodeKind::Storage.name() && node.steward.is_empty();
     if let Some(node) = status.nodes.iter().filter(is_alone).find(|node| healthy.contains(&node.name)) {
         return Some(msg!("health-no-steward", node = node.name));
     }

@@ -15,6 +15,7 @@ use strongroom_net::pki::AuthorityKind;
 use strongroom_node::config::RawListen;
 use strongroom_proto::cluster::{Admission, ListAdmissionsRequest, ProposeNodeRequest};
 use strongroom_topology::NodeKind;
+use strongroom_types::states::ChangeState;
 use strongroom_types::{DistrictName, Joint, Message, NodeId, RecordSeq, argument, msg};
 
 use crate::folder::{DevFolder, DevNode};
@@ -101,14 +102,15 @@ pub async fn admit_machine(context: &Context, machine: &Machine) -> Result<NodeI
     let request = machine.request.to_bytes();
     let known = async || {
         let listed = ops.ask(ListAdmissionsRequest {}).await?.admissions;
-        let is_ours = |admission: &Admission| admission.request == request && admission.state != "withdrawn";
+        let is_ours =
+            |admission: &Admission| admission.request == request && admission.state() != Some(ChangeState::Withdrawn);
         Ok::<_, Failure>(listed.into_iter().find(is_ours))
     };
     if known().await?.is_none() {
         ops.ask(ProposeNodeRequest { request: request.clone().into(), ..Default::default() }).await?;
     }
     let proposed = known().await?.ok_or_else(|| Failure::failed(msg!("dev-proposed-node-not-listed")))?;
-    if proposed.state == "waits" {
+    if proposed.state() == Some(ChangeState::Waits) {
         security.approve_node(RecordSeq(proposed.record_seq)).await?;
     }
     proposed
