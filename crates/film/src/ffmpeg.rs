@@ -333,7 +333,7 @@ impl<'a> Film<'a> {
         plan.pictures = tracks.chosen_picture().into_iter().collect();
         plan.sounds.retain(|(track, _)| Some(*track) == tracks.chosen_sound());
         plan.notes.extend(tracks.describe_not_chosen());
-        let (pictures, scripts) = mask.picture_filters(&self.streams, &self.ffmpeg)?;
+        let (pictures, scripts) = mask.picture_filters_and_scripts(&self.streams, &self.ffmpeg)?;
         let output = format!("{} -map_metadata -1", self.encoding_options(&plan, &pictures, &mask.sound_filters()));
         let first = self.timestamp_of_position(mask.start.unwrap_or_default());
         Ok(Plan { output, scripts, first, end: mask.end.map(Offset::micros), ..plan })

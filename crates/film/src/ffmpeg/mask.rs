@@ -70,7 +70,7 @@ impl Mask {
     }
 
     /// The filters, and the texts of the scripts that move the boxes. Each script is a file that is named by its index.
-    pub(super) fn picture_filters(
+    pub(super) fn picture_filters_and_scripts(
         &self,
         streams: &Streams,
         ffmpeg: &InstalledFfmpeg,
