@@ -57,7 +57,8 @@ pub(crate) async fn error_reply(v: &PageRequest, error: &ClientError) -> Reply {
     let mut message = v.render_message(&refusal.message);
     let matter = v.lang.join_with_colon(form.as_ref().map_or(title, |form| &form.page.title), &message);
     let helpers =
-        who_can_help_html(v, if is_by_rule || status == StatusCode::NOT_FOUND { &roles } else { &[] }, &matter).await;
+        fetch_who_can_help_html(v, if is_by_rule || status == StatusCode::NOT_FOUND { &roles } else { &[] }, &matter)
+            .await;
     if !refusal.article.is_empty() {
         // It is quoted below.
         for joint in ["; ", "；"] {
@@ -123,7 +124,7 @@ fn outage_page(v: &PageRequest, refusal: &Refusal) -> Markup {
 pub(crate) async fn wrong_role_page(v: &PageRequest, route: &Route) -> Answer {
     let acts = v.join_words(route.acts.iter().map(|act| v.translate_code("act", act.name())));
     let own = v.join_words(v.me.roles.iter().map(|role| v.role_display_name(role.name())));
-    let helpers = who_can_help_html(v, &route.roles(), &t!(v, "refused-please-do-for-me", acts)).await;
+    let helpers = fetch_who_can_help_html(v, &route.roles(), &t!(v, "refused-please-do-for-me", acts)).await;
     let body = html! {
         p { (t!(v, "refused-role-may-not", own, acts)) }
         (helpers)
@@ -172,7 +173,7 @@ pub(crate) fn role_holder_names(v: &PageRequest, people: &[Person], roles: &[Rol
 }
 
 /// Who has these roles, those of the person's own unit first, each with the button that asks them.
-async fn who_can_help_html(v: &PageRequest, roles: &[Role], matter: &str) -> Markup {
+async fn fetch_who_can_help_html(v: &PageRequest, roles: &[Role], matter: &str) -> Markup {
     if roles.is_empty() || v.me.name.is_empty() {
         return html! {};
     }

@@ -109,7 +109,7 @@ impl Signing {
         };
         let text = Text::from_assent(v, assent);
         let items = v.fetch_items_for_cards(&signed_item_ids(assent)).await;
-        let cases = item_cases_html(v, &items).await;
+        let cases = fetch_item_cases_html(v, &items).await;
         let matter = decision_digest(assent);
         let told = signing::explain_effect(&text.text);
         let fields = html! {
@@ -276,7 +276,7 @@ fn describe_signed_line(v: &PageRequest, line: &Message, items: &[Item]) -> Stri
 }
 
 /// The cases of the signed items. Like the items' names they come from the catalogue, so no requester can claim another case.
-async fn item_cases_html(v: &PageRequest, items: &[Item]) -> Markup {
+async fn fetch_item_cases_html(v: &PageRequest, items: &[Item]) -> Markup {
     let find =
         |item: &Item| v.call_cluster(SearchItemsRequest { text: hex::encode(&item.item_id), ..Default::default() });
     let calls: Vec<_> = items.iter().filter(|item| item.size_bytes > 0).map(find).collect();

@@ -24,7 +24,7 @@ pub(crate) async fn confirm_effect_and_submit(
     if !matter::is_form_confirmed(v) {
         let effect = Box::pin(v.client.preview_effect(request.preview())).await?;
         if effect.as_ref().is_none_or(|effect| effect.loosens) {
-            return matter::confirmation_page(v, title, back, effect_html(v, effect).await);
+            return matter::confirmation_page(v, title, back, fetch_effect_html(v, effect).await);
         }
     }
     v.call_and_redirect(request, back).await
@@ -34,11 +34,11 @@ pub(crate) async fn confirm_effect_and_submit(
 pub(crate) async fn effect_section(v: &PageRequest, asked: PreviewEffectRequest) -> Result<Markup, Stop> {
     Ok(match Box::pin(v.client.preview_effect(asked)).await? {
         Some(effect) if effect.refused => html! {},
-        effect => parts::section_html(v.translate("ui-what-it-opens-or-frees"), effect_html(v, effect).await),
+        effect => parts::section_html(v.translate("ui-what-it-opens-or-frees"), fetch_effect_html(v, effect).await),
     })
 }
 
-async fn effect_html(v: &PageRequest, effect: Option<PreviewEffectResponse>) -> Markup {
+async fn fetch_effect_html(v: &PageRequest, effect: Option<PreviewEffectResponse>) -> Markup {
     let Some(effect) = effect else { return parts::callout(Tone::Amber, v.render_message(&msg!("effect-unknown"))) };
     let ids: Vec<_> = effect.items.iter().map(|one| one.item_id.clone()).collect();
     let items = v.fetch_items_for_cards(&ids).await;

@@ -130,7 +130,7 @@ async fn list(v: &PageRequest) -> Answer {
 
 async fn show(v: &PageRequest) -> Answer {
     let shown = fetch_disposal(v).await?;
-    let items = going_and_staying_items_html(v, &shown).await;
+    let items = fetch_going_and_staying_items_html(v, &shown).await;
     let batch = shown.disposal.unwrap_or_default();
     let done = batch.execution.clone().unwrap_or_default();
     // Which disks were closed as lost differs from batch to batch.
@@ -403,7 +403,7 @@ async fn withdraw(v: &PageRequest) -> Answer {
 
 async fn execute(v: &PageRequest) -> Answer {
     let shown = fetch_disposal(v).await?;
-    let items = going_and_staying_items_html(v, &shown).await;
+    let items = fetch_going_and_staying_items_html(v, &shown).await;
     let batch = shown.disposal.unwrap_or_default();
     let title = t!(v, "disposal-execute-disposal-id", id = v.param("id"));
     let form = Form::new(&title, disposal_page_address(v)).with_introduction(&items);
@@ -461,7 +461,7 @@ async fn download_certificate(v: &PageRequest) -> Answer {
     Ok(Reply::download(&format!("{}.certificate", v.param("id")), "application/octet-stream", file))
 }
 
-async fn going_and_staying_items_html(v: &PageRequest, shown: &ShowDisposalResponse) -> Markup {
+async fn fetch_going_and_staying_items_html(v: &PageRequest, shown: &ShowDisposalResponse) -> Markup {
     let going = items_section(v, shown).await;
     let staying = fetch_staying_items_section(v, shown.staying.as_ref()).await;
     html! { (going) (staying) }

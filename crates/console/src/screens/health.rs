@@ -41,7 +41,7 @@ async fn show_health(v: &PageRequest) -> Answer {
     // A node of an earlier release does not know this call.
     let listed = v.call_cluster(ListArchivesRequest::default()).await.ok();
     let work = lines::background_work_section(v).await;
-    let verdict = availability_summary_html(v, &status).await?;
+    let verdict = fetch_availability_summary_html(v, &status).await?;
     let now = day.last().copied().unwrap_or_default();
     let age = html! { span.small.dim {
         (t!(v, "health-as-of-time", time = time::format_time(now.at_unix_ms, "%H:%M:%S")))
@@ -78,7 +78,7 @@ async fn show_health(v: &PageRequest) -> Answer {
 }
 
 /// Whether footage goes in and out, and which districts that depends on.
-async fn availability_summary_html(v: &PageRequest, status: &ShowStatusResponse) -> Result<Markup, Stop> {
+async fn fetch_availability_summary_html(v: &PageRequest, status: &ShowStatusResponse) -> Result<Markup, Stop> {
     let answering = status.nodes.iter().filter(|node| !node.is_unreachable());
     let districts: BTreeSet<_> = answering.map(|node| node.district.clone()).collect();
     let asked = districts.iter().map(|district| PlanStopRequest { district: district.clone(), ..Default::default() });

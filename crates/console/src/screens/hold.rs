@@ -59,7 +59,7 @@ async fn show(v: &PageRequest) -> Answer {
     let hold = shown.hold.unwrap_or_default();
     let items = v.fetch_items_for_cards(&shown.item_ids).await;
     let coverage = match &hold.coverage {
-        Some(found) => coverage_html(v, found).await,
+        Some(found) => fetch_coverage_html(v, found).await,
         None => html! {},
     };
     let by = |role: &str| hold.release_steps.iter().find(|step| step.role == role);
@@ -103,7 +103,7 @@ async fn show(v: &PageRequest) -> Answer {
         })
 }
 
-async fn coverage_html(v: &PageRequest, found: &Coverage) -> Markup {
+async fn fetch_coverage_html(v: &PageRequest, found: &Coverage) -> Markup {
     let items = v.fetch_items_for_cards(&found.item_ids).await;
     let widenings = found.widenings.iter().map(|one| {
         let taken = step_signer_html(v, &one.placed_by, one.placed_at_unix_ms, one.record_seq);

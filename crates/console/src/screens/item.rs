@@ -55,7 +55,7 @@ async fn show(v: &PageRequest) -> Answer {
         item.recording_item_ids.iter().filter(|id| !item.derived_item_ids.contains(id)).cloned().collect();
     let others = v.fetch_items_for_cards(&others).await;
     let lead = if item.removed.is_none() {
-        picture_and_summary_html(v, &item).await?
+        fetch_picture_and_summary_html(v, &item).await?
     } else {
         html! {}
     };
@@ -89,7 +89,7 @@ async fn show(v: &PageRequest) -> Answer {
 }
 
 /// The picture, what it shows, and the one button: to watch, or to ask for that.
-async fn picture_and_summary_html(v: &PageRequest, item: &Item) -> Result<Markup, Stop> {
+async fn fetch_picture_and_summary_html(v: &PageRequest, item: &Item) -> Result<Markup, Stop> {
     let ids = std::slice::from_ref(&item.item_id);
     let view =
         if v.has_role_for_act(Act::ViewBegin) { may::fetch_view_verdicts(v, ids, "").await?.pop() } else { None };

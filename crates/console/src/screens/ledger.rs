@@ -53,7 +53,7 @@ async fn show_checkpoint_and_records(v: &PageRequest) -> Answer {
             Field::dropdown("act", v.translate("ledger-act"), v.code_choices("act", &acts)),
             Field::checkbox("refused", v.translate("ledger-only-refusals")),
         ]);
-        records = matching_records_html(v).await?;
+        records = fetch_matching_records_html(v).await?;
     }
     Page::new(v.translate("ui-ledger"))
         .with_actions(parts::secondary_button(v, "/ledger/checkpoint", v.translate("ledger-download-checkpoint")))
@@ -62,7 +62,7 @@ async fn show_checkpoint_and_records(v: &PageRequest) -> Answer {
 }
 
 /// The records that fit the filters, the newest first.
-async fn matching_records_html(v: &PageRequest) -> Result<Markup, Stop> {
+async fn fetch_matching_records_html(v: &PageRequest) -> Result<Markup, Stop> {
     let size = v.call_cluster(ListRecordsRequest { from_seq: u64::MAX, page_size: 1 }).await?.ledger_size;
     let end = <[u8; 8]>::try_from(&v.parse_page_token()?[..]).map_or(size, u64::from_be_bytes).min(size);
     let mut rows = Vec::new();

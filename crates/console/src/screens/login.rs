@@ -44,7 +44,7 @@ async fn show_login_page(v: &PageRequest) -> Answer {
         button.btn.go.tall { (v.translate("login-with-key")) }
     };
     Box::pin(super::trial::preload_agency_words(v)).await;
-    let stories = super::trial::demo_stories_html(v).await;
+    let stories = super::trial::fetch_demo_stories_html(v).await;
     Page::new(v.translate("login-log-in")).with_asset("sign.js").into_answer(html! {
         (stories)
         (super::trial::identity_buttons(v))

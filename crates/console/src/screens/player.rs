@@ -101,7 +101,7 @@ async fn show_player(v: &PageRequest) -> Answer {
             item.clone(),
             &Vec::from_iter(playlist.visits.get(&lead.visit).cloned()),
         ));
-        let verdict = Box::pin(verdict::decision_panel_html(v, &seat, &ways, &item)).await?;
+        let verdict = Box::pin(verdict::fetch_decision_panel_html(v, &seat, &ways, &item)).await?;
         Ok::<_, Stop>((item, ways, verdict))
     });
     let (shown, around) = tokio::join!(Box::pin(check_and_probe_item(v, viewing)), around);
@@ -125,12 +125,12 @@ async fn show_player(v: &PageRequest) -> Answer {
         .map(|tile| async {
             match &shown {
                 Ok(shown) if tile.named.item.item_id == item.item_id => media::media_element(v, viewing, shown, None),
-                Ok(_) | Err(_) => Box::pin(extra_camera_tile_html(v, &open, &ways, lead, tile)).await,
+                Ok(_) | Err(_) => Box::pin(fetch_extra_camera_tile_html(v, &open, &ways, lead, tile)).await,
             }
         })
         .collect();
     let pictures = join_all(pictures).await;
-    let transcript = Box::pin(words::transcript_panel_html(v, sitting, lead)).await?;
+    let transcript = Box::pin(words::fetch_transcript_panel_html(v, sitting, lead)).await?;
 
     let stage = Stage {
         record_seq: viewing.record_seq,
@@ -186,7 +186,7 @@ async fn check_and_probe_item(v: &PageRequest, viewing: &Arc<Viewing>) -> Result
 }
 
 /// The picture of a further camera, or why it has none.
-async fn extra_camera_tile_html(
+async fn fetch_extra_camera_tile_html(
     v: &PageRequest,
     open: &[Arc<Viewing>],
     ways: &Ways,

@@ -107,7 +107,7 @@ async fn show(v: &PageRequest) -> Answer {
 
 async fn show_proposal(v: &PageRequest) -> Answer {
     let one = fetch_waiting_proposal(v).await?;
-    let effects = version_effects_html(v, &one.toml).await?;
+    let effects = fetch_version_effects_html(v, &one.toml).await?;
     let from = one
         .effective_at_unix_ms
         .map_or_else(|| v.translate("profile-day-after-approval").to_owned(), time::format_date_time);
@@ -150,7 +150,7 @@ async fn propose(v: &PageRequest) -> Answer {
 /// Shows what a version changes, and then has it signed.
 async fn preview_then_propose(v: &PageRequest, title: &str, toml: String) -> Answer {
     if !matter::is_form_confirmed(v) {
-        let effects = version_effects_html(v, &toml).await?;
+        let effects = fetch_version_effects_html(v, &toml).await?;
         return matter::confirmation_page(v, title, "/profiles", effects);
     }
     Signing::new(title, "/profiles").submit_and_redirect(v, ProposeProfileRequest { toml, ..Default::default() }).await
@@ -169,7 +169,7 @@ async fn approve(v: &PageRequest) -> Answer {
         && let Some(one) =
             fetch_waiting_proposal(v).await.ok().filter(|one| one.record_seq == request.proposal_record_seq)
     {
-        signing = signing.with_context(version_effects_html(v, &one.toml).await?);
+        signing = signing.with_context(fetch_version_effects_html(v, &one.toml).await?);
     }
     signing.require_signature_and_call(v, request).await?;
     v.redirect_with_done_notice("/profiles")
@@ -186,7 +186,7 @@ async fn withdraw(v: &PageRequest) -> Answer {
 }
 
 /// How a version differs from the one in force, and what it does to stored items.
-async fn version_effects_html(v: &PageRequest, toml: &str) -> Result<Markup, Stop> {
+async fn fetch_version_effects_html(v: &PageRequest, toml: &str) -> Result<Markup, Stop> {
     let profile = parse_profile(v, toml)?;
     let name = profile.name.to_string();
     let new = explain::describe_stated_values(&profile);

@@ -58,7 +58,7 @@ async fn show_search(v: &PageRequest) -> Answer {
     } else {
         t!(v, "search-at-least-count-found", count)
     };
-    let results = results_html(v, &found).await?;
+    let results = fetch_results_html(v, &found).await?;
     let page = Page::new(v.translate("ui-items")).with_asset("lists.css").with_asset("ticks.js");
     let page = page.with_html_beside_title(
         html! { span.dim { @if v.has_param("page") { (v.translate("search-from-this-page-on")) } (count) } },
@@ -182,7 +182,7 @@ fn day_bars_html(v: &PageRequest, counted: &CountItemsResponse, is_chosen: &dyn 
     }
 }
 
-async fn results_html(v: &PageRequest, found: &SearchItemsResponse) -> Result<Markup, Stop> {
+async fn fetch_results_html(v: &PageRequest, found: &SearchItemsResponse) -> Result<Markup, Stop> {
     let actions = [
         ("/requests/new", v.translate("search-ask-for-them")),
         ("/labels", v.translate("ui-label")),

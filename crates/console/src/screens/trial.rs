@@ -29,7 +29,7 @@ const PARTY: &str = "果香水果摊";
 type Step = (Role, String, &'static str);
 
 /// The stories, if the cluster is a showroom.
-pub(super) async fn demo_stories_html(v: &PageRequest) -> Markup {
+pub(super) async fn fetch_demo_stories_html(v: &PageRequest) -> Markup {
     let Some(item) = Box::pin(find_demo_story_item_id(v)).await else { return html! {} };
     let to_court =
         [("whole", CASE), ("act", RequestAct::Transfer.name()), (RECIPIENT_KIND, RecipientKind::Court.name())];

@@ -181,7 +181,7 @@ async fn propose_merge_or_abolition(v: &PageRequest) -> Answer {
         _ => unit_change::Change::Abolish(Abolish { unit_id: v.param_line("id"), successor_id }),
     });
     if !matter::is_form_confirmed(v) {
-        let effects = change_effects_html(v, Some(UnitChange { change })).await?;
+        let effects = fetch_change_effects_html(v, Some(UnitChange { change })).await?;
         return matter::confirmation_page(v, title, &unit_page_address(v), effects);
     }
     submit_change_proposal(v, UnitChange { change }).await
@@ -232,7 +232,7 @@ async fn fetch_waiting_change(v: &PageRequest) -> Result<WaitingUnitChange, Stop
 }
 
 /// The things that a change would move. The cluster counts this only before the change is proposed.
-async fn change_effects_html(v: &PageRequest, change: Option<UnitChange>) -> Result<Markup, Stop> {
+async fn fetch_change_effects_html(v: &PageRequest, change: Option<UnitChange>) -> Result<Markup, Stop> {
     let what = describe_change(v, change.as_ref());
     let shares = v.call_cluster(PlanUnitChangeRequest { change }).await?.shares;
     let rows = shares.iter().map(|one| {

@@ -50,7 +50,7 @@ const KNOWN_LABELS: [&str; 5] = ["department", "device_no", "inspect_date", "rec
 
 async fn show_upload_page(v: &PageRequest) -> Answer {
     let fields = build_form_fields(v).await?;
-    let unfinished = unfinished_uploads_html(v).await?;
+    let unfinished = fetch_unfinished_uploads_html(v).await?;
     let page =
         Page::new(v.translate("ui-upload")).with_html_beside_title(html! { span.dim { (v.translate("upload-help")) } });
     page.with_asset("media.css").with_asset("upload.js").into_answer(html! {
@@ -77,7 +77,7 @@ async fn show_upload_page(v: &PageRequest) -> Answer {
 }
 
 /// Uploads that stopped half way. The link of one's own fills in the form as it was, so that the same file goes on.
-async fn unfinished_uploads_html(v: &PageRequest) -> Result<Markup, Stop> {
+async fn fetch_unfinished_uploads_html(v: &PageRequest) -> Result<Markup, Stop> {
     let (uploads, next) = v.fetch_list_page(ListUploadsRequest::default()).await?;
     if uploads.is_empty() && next.is_empty() {
         return Ok(html! {});

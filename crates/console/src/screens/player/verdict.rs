@@ -51,7 +51,7 @@ struct Choice<'a> {
     further: Vec<Field>,
 }
 
-pub(super) async fn decision_panel_html(
+pub(super) async fn fetch_decision_panel_html(
     v: &PageRequest,
     seat: &Seat,
     ways: &Ways,
@@ -74,7 +74,7 @@ pub(super) async fn decision_panel_html(
             (v.translate("player-case-verdict"), parts::html_if_allowed(v, &format!("/items/{id}/label"), forms))
         }
         Scope::Request(_) if playlist.request.state() == RequestState::Pending => {
-            (v.translate("player-decision"), request_decision_html(v, &playlist.request).await?)
+            (v.translate("player-decision"), fetch_request_decision_html(v, &playlist.request).await?)
         }
         Scope::Item(_)
         | Scope::Visit(_)
@@ -332,7 +332,7 @@ fn verdict_forms_html(v: &PageRequest, seat: &Seat, ways: &Ways, choice: &Choice
     }
 }
 
-async fn request_decision_html(v: &PageRequest, request: &Request) -> Result<Markup, Stop> {
+async fn fetch_request_decision_html(v: &PageRequest, request: &Request) -> Result<Markup, Stop> {
     let to = |verb: &str| format!("{}/{verb}", matter::address_by_kind_and_id("requests", &request.request_id));
     let facts = parts::request_facts(v, request)
         .with_fact(v.translate("report-act"), v.translate_code("request act", request.act_word()));

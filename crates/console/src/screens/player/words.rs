@@ -33,7 +33,11 @@ const STEP_ITEMS: u32 = 100;
 const STEP_CALLS_MAX: usize = 10;
 
 /// The transcript that was opened beside a film, and buttons that open its others.
-pub(super) async fn transcript_panel_html(v: &PageRequest, sitting: &Sitting, film: &Film) -> Result<Markup, Stop> {
+pub(super) async fn fetch_transcript_panel_html(
+    v: &PageRequest,
+    sitting: &Sitting,
+    film: &Film,
+) -> Result<Markup, Stop> {
     let mut others = v.fetch_items(&film.item.derived_item_ids).await?;
     others.retain(|one| is_transcript(one) && one.withdrawn_record_seq == 0);
     if others.is_empty() {

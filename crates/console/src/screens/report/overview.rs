@@ -41,7 +41,7 @@ pub(super) async fn show(v: &PageRequest) -> Answer {
         months.extend(earlier);
     }
     let month = &months[0].month;
-    let waiting = pending_and_storage_html(v).await?;
+    let waiting = fetch_pending_and_storage_html(v).await?;
     new_report_page(v, &month.report_title(v, v.translate("report-overview"))).into_answer(html! {
         (tabs_and_filters_html(v, &month.month_input_html(v)))
         .trends { @for column in COLUMNS { (trend_chart_html(v, &months, column)) } }
@@ -93,7 +93,7 @@ fn trend_chart_html(v: &PageRequest, months: &[Tally], column: Column) -> Markup
 }
 
 /// What each unit has to decide and has stored now, whichever month is shown.
-async fn pending_and_storage_html(v: &PageRequest) -> Result<Markup, Stop> {
+async fn fetch_pending_and_storage_html(v: &PageRequest) -> Result<Markup, Stop> {
     let stored = v.call_cluster(ListStoredRequest {}).await?;
     let mut rows = Vec::new();
     let mut total = [0_u64; 3];
