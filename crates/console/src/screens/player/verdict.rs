@@ -119,7 +119,8 @@ pub(super) async fn record_verdict(v: &PageRequest) -> Answer {
             // The remark goes first: if it is refused, no verdict stands without it.
             for name in [REMARK, QUESTIONS[0], QUESTIONS[1]] {
                 if v.param(name) != v.param(&format!("{name}.before")) {
-                    let (name, value) = (verdict_label_name_for_case(name, &playlist.case), v.param_line(name));
+                    let value = v.param_line(name);
+                    let name = verdict_label_name_for_case(name, &playlist.case);
                     v.call_cluster(LabelItemRequest { item_id: item_id.clone(), name, value, ..Default::default() })
                         .await?;
                 }

@@ -122,11 +122,11 @@ pub(super) async fn issue_report(v: &PageRequest) -> Answer {
         None => Form::new(v.translate("report-issue"), back)
             .with_introduction(html! { h2 { (title) } p { (v.translate("report-issue-help")) } }),
         Some(seq) => {
-            let (report, present) =
-                (fetch_report(v, &month, corrects).await?, month.fetch_figures(v, &report.unit_id).await?);
+            let corrected = fetch_report(v, &month, corrects).await?;
+            let present = month.fetch_figures(v, &report.unit_id).await?;
             Form::new(v.translate("report-correct"), back)
                 .with_introduction(html! { h2 { (title) } p { (v.translate("report-correct-help")) } })
-                .with_introduction(changes_section(v, &month, &figure_changes_since_issue(&report, &present)))
+                .with_introduction(changes_section(v, &month, &figure_changes_since_issue(&corrected, &present)))
                 .with_field(Field::hidden("corrects", seq.to_string()))
                 .with_field(Field::text("reason", v.translate("report-reason-of-correction")))
         }
