@@ -27,7 +27,8 @@ pub fn apply_machine_change(rows: &mut dyn Rows, told: &ChangeMachine) -> Result
 
 /// Translates a decision into topology commands.
 fn to_topology_commands(rows: &dyn Rows, told: &ChangeMachine) -> Result<Vec<topology::Command>, RowError> {
-    let (node, part) = (told.node, NodeOrDisk { node: told.node, disk: told.disk });
+    let node = told.node;
+    let part = NodeOrDisk { node, disk: told.disk };
     let row = topology::read::node(rows, node)?;
     let state = |state| match told.disk {
         Some(disk) if state == NodeState::InService => {
