@@ -154,7 +154,10 @@ pub fn encode_query_labels(rows: &dyn Rows, query: &mut HoldQuery) -> Result<(),
         let codes: BTreeSet<_> = agencies.values().map(|words| words::stored_label_name(words, name)).collect();
         // A word that agencies have several codes for stays as it was said: each item compares it in its own agency's
         // words.
-        Ok(codes.first().filter(|_| codes.len() == 1).map_or_else(|| name.to_owned(), Clone::clone))
+        Ok(match codes.first() {
+            Some(code) if codes.len() == 1 => code.clone(),
+            _ => name.to_owned(),
+        })
     })?;
     Ok(())
 }

@@ -475,7 +475,10 @@ fn refuse_removing_needed_archive(
     said: &ProposeArchive,
 ) -> Result<(), Stop> {
     let removed = register.archives.iter().find(|row| row.name == said.name && said.settings.is_none());
-    let Some(removed) = removed.filter(|_| decision.rules.knows_cluster_histories()) else { return Ok(()) };
+    let Some(removed) = removed else { return Ok(()) };
+    if !decision.rules.knows_cluster_histories() {
+        return Ok(());
+    }
     let rows = &*decision.rows;
     if !removed.forks.values().all(forks::Fork::is_discarded) {
         refuse!(WrongState, Rule::G1, msg!("archive-has-other-history"), msg!("hint-archive-discard-first"));

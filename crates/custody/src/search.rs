@@ -439,7 +439,10 @@ impl Search<'_> {
                 || has(Field::User, me.as_str())
                 || has(Field::Officer, me.as_str()))
             && self.words.iter().all(|one| one.matches_card(&card));
-        let Some(case) = query.case.as_ref().filter(|_| fits) else { return Ok(fits.then_some(card)) };
+        if !fits {
+            return Ok(None);
+        }
+        let Some(case) = &query.case else { return Ok(Some(card)) };
         match check_rights_over_item_of_unit(rows, self.who, card.item, unit) {
             Ok(()) => Ok(cases_of_item(rows, card.item)?.contains(case).then_some(card)),
             Err(Stop::Refused(_)) => Ok(None),

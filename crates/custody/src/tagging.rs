@@ -102,8 +102,10 @@ fn items_whose_binding_block_ended(decision: &Decision<'_>) -> Result<Vec<ItemId
     {
         let mut changed = if record.act == Act::CaseBind { record.items.clone() } else { Vec::new() };
         // A restriction that is lifted from a log may have been the doubt of its film.
-        for item in record.items.iter().filter(|_| record.act == Act::ItemUnrestrict) {
-            changed.extend(item::recording::Recording::load(rows, *item)?.stored_members());
+        if record.act == Act::ItemUnrestrict {
+            for item in &record.items {
+                changed.extend(item::recording::Recording::load(rows, *item)?.stored_members());
+            }
         }
         for id in &changed {
             let Some(unit) = item::unit_of(rows, *id)? else { continue };

@@ -40,7 +40,9 @@ pub fn keys_node_should_hold(rows: &dyn Rows, node: NodeId) -> Result<Vec<NewKey
     // A voter that is being replaced may still have to cosign its replacement.
     let cosigns = votes || policies::cosigners_and_quorum(rows)?.0.contains(&node);
     let approved = (votes && newest.state == ClusterKeyRotationState::Approved).then_some(newest.keys);
-    Ok(rotation::keys_in_force(rows)?.filter(|_| cosigns).into_iter().chain(approved).collect())
+    let in_force = rotation::keys_in_force(rows)?;
+    let cosigned = if cosigns { in_force } else { None };
+    Ok(cosigned.into_iter().chain(approved).collect())
 }
 
 /// The next step, if one is due. Refuses a new key that was in force before.

@@ -65,8 +65,10 @@ pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, conte
     }
     content.container = container;
     content.add_track(MediaType::Audio, codec, None);
-    content.length_ms =
-        units_to_ms(samples, samples_per_second).filter(|_| reader.size_bytes - at <= TRAILER_BYTES_MAX);
+    content.length_ms = match units_to_ms(samples, samples_per_second) {
+        Some(length_ms) if reader.size_bytes - at <= TRAILER_BYTES_MAX => Some(length_ms),
+        _ => None,
+    };
     Some(())
 }
 

@@ -24,7 +24,7 @@ impl EarlierChapters {
     /// From the contents of all files that [`earlier_chapter_names`] names, in its order. None if one cannot tell its part.
     #[must_use]
     pub fn from_contents(contents: &[Content]) -> Option<Self> {
-        let lengths = contents.iter().map(|content| content.length_ms.filter(|_| !content.is_unfinished));
+        let lengths = contents.iter().map(|content| if content.is_unfinished { None } else { content.length_ms });
         Some(Self { start: contents.first()?.start?.time(), length_ms: lengths.sum::<Option<u64>>()?.try_into().ok()? })
     }
 }
@@ -77,7 +77,7 @@ pub(crate) fn corrected_chapter_time(
     };
     let in_utc = ahead_of(CHINA_MS);
     let is_nominal = matches!(stamp, EmbeddedTime::NominalUtc(_));
-    let by_timecode = in_utc.or_else(|| ahead_of(0).filter(|_| is_nominal));
+    let by_timecode = in_utc.or_else(|| if is_nominal { ahead_of(0) } else { None });
     // A time that is nearer to the end of the earlier chapters than to their start is the camera's word for this one.
     let by_earlier = earlier.map(|EarlierChapters { start, length_ms }| {
         let since = at.ms_since(start);

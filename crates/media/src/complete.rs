@@ -34,7 +34,7 @@ impl SentFile<'_> {
         TypedValues {
             start: Some(self.start).filter(|start| start.0 != 0 || end.is_some()),
             end,
-            media_type: self.media_type.filter(|_| !is_type_guessed),
+            media_type: if is_type_guessed { None } else { self.media_type },
         }
     }
 }

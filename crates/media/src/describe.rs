@@ -59,7 +59,7 @@ pub fn decide_file_facts(entry: &Entry<'_>, content: &Content, typed: &TypedValu
         Some((start, length)) => (Some(start), length),
         None => start_and_length_from_name(file_name, stamp, read_length.unwrap_or(0)),
     };
-    let written = entry.created.filter(|_| entry.is_on_card).map(|created| entry.modified.ms_since(created));
+    let written = if entry.is_on_card { entry.created.map(|created| entry.modified.ms_since(created)) } else { None };
     let guessed = [(named_length, Source::Name), (written, Source::FileSystem)];
     // Name and card say how long the camera ran, and not how much of that the file holds.
     let is_timed = is_timed && !content.is_unfinished && entry.size_bytes > 0;
@@ -73,7 +73,7 @@ pub fn decide_file_facts(entry: &Entry<'_>, content: &Content, typed: &TypedValu
     // Another source can tell in which zone the content's time is, and whether it is the start or the end.
     let until_end = if chapter::is_gopro_name(file_name) { 0 } else { length };
     let confirm = |other| embedded_start_near(stamp, until_end, other);
-    let by_file = confirm(of_file).filter(|_| !entry.is_zone_assumed);
+    let by_file = if entry.is_zone_assumed { None } else { confirm(of_file) };
     let confirmed = [typed.start, named, by_end].into_iter().flatten().find_map(confirm);
     // A copy from a card that was read as UTC agrees with the content's time as UTC, and both are wrong.
     let is_local = embedded_start_near(stamp.map(EmbeddedTime::assume_beijing_time), until_end, of_file).is_some();
@@ -83,10 +83,11 @@ pub fn decide_file_facts(entry: &Entry<'_>, content: &Content, typed: &TypedValu
     let of_content = confirmed.or(by_file).or_else(|| stamp?.possible_starts(length).first().copied());
     // The time of saving is no more than the time of a copy. It counts where it shows that the file's time is not even that.
     let saved = name::app_save_time(file_name).filter(|saved| saved.0.abs_diff(entry.modified.0) > TOLERANCE_MS);
-    let saved = saved.filter(|_| [typed.start, by_end, named, of_content] == [None; 4]);
+    let has_no_other_source = [typed.start, by_end, named, of_content] == [None; 4];
+    let saved = if has_no_other_source { saved } else { None };
     let (start, start_source) = first_known_with_source([
         (typed.start, Source::Typed),
-        (by_end.filter(|_| length > 0), Source::Typed),
+        (if length > 0 { by_end } else { None }, Source::Typed),
         (named, Source::Name),
         (of_content, Source::Content),
         (by_end, Source::Typed),

@@ -66,7 +66,7 @@ pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, conte
     };
     let unit_ns = u32::try_from(find_element_number(info, TIMESTAMP_SCALE).unwrap_or(1_000_000)).ok()?;
     let length = Duration::try_from_secs_f64(units * f64::from(unit_ns) / 1e9).ok()?;
-    content.length_ms = u64::try_from(length.as_millis()).ok().filter(|_| !content.is_unfinished);
+    content.length_ms = if content.is_unfinished { None } else { u64::try_from(length.as_millis()).ok() };
     if !content.is_unfinished {
         let mut cover = Cover::default();
         let is_all_read = add_cluster_times(reader, segment.start..segment.end, unit_ns, &mut cover).is_some();
@@ -80,7 +80,7 @@ pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, conte
 fn add_cluster_times(reader: &mut Reader<'_, '_>, segment: Range<u64>, unit_ns: u32, cover: &mut Cover) -> Option<()> {
     let ms = |units: u64| units.saturating_mul(unit_ns.into()) / 1_000_000;
     let time_of =
-        |element: &Element<'_>| find_element_number(element.body, TIMESTAMP).filter(|_| element.id == CLUSTER);
+        |element: &Element<'_>| if element.id == CLUSTER { find_element_number(element.body, TIMESTAMP) } else { None };
     let mut at = segment.start;
     let mut cluster_time = 0;
     while at < segment.end {

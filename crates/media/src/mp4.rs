@@ -45,7 +45,7 @@ pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, conte
     if !matches!(head.get(4..8)?, b"ftyp" | b"moov" | b"mdat" | b"wide") {
         return None;
     }
-    let brand = head.get(8..12).filter(|_| head[4] == b'f');
+    let brand = if head[4] == b'f' { head.get(8..12) } else { None };
     content.container = if brand.is_none_or(|brand| brand == b"qt  ") { "mov" } else { "mp4" };
     let mut at = 0;
     let mut moov = None;
@@ -131,7 +131,7 @@ fn read_and_add_track(reader: &mut Reader<'_, '_>, trak: Span, content: &mut Con
     let timing = read_box_body(reader, &media, b"mdhd", 32)?;
     let (at, width) = after_times(&timing);
     let has_samples = last_chunk_offset(reader, &tables).is_some();
-    let to = read_big_endian(&timing, at + 4, width).filter(|_| has_samples).unwrap_or(0);
+    let to = if has_samples { read_big_endian(&timing, at + 4, width).unwrap_or(0) } else { 0 };
     Some((
         id,
         Track {
@@ -209,7 +209,10 @@ fn add_sample_times(
 
 /// Adds the first fragment and answers where the last few begin, if the reader asks for that and they state their times.
 fn skip_to_last_fragments(reader: &mut Reader<'_, '_>, first: u64, tracks: &mut BTreeMap<u32, Track>) -> Option<u64> {
-    let moof = read_box_header(reader, first).filter(|_| reader.skips_middle)?;
+    let moof = read_box_header(reader, first)?;
+    if !reader.skips_middle {
+        return None;
+    }
     let inside = child_boxes(reader, moof);
     let runs = child_boxes_at_path(reader, &inside, &[b"traf"]);
     decode_leaf_box::<Tfdt>(reader, &runs)?;
@@ -234,7 +237,9 @@ fn add_fragments_and_detect_cut(
     let mut at = within.start;
     let mut waiting = None;
     let mut is_closed = false;
-    while let Some(span) = read_box_header(reader, at).filter(|_| at < within.end || waiting.is_some()) {
+    while let Some(span) = read_box_header(reader, at)
+        && (at < within.end || waiting.is_some())
+    {
         if span.kind == [0; 4] {
             return !is_closed;
         }

@@ -131,7 +131,7 @@ fn is_last_packet_truncated(reader: &mut Reader<'_, '_>, stride: usize) -> Optio
 
 /// Notes the tracks that are new in a part. As in ffmpeg, the map of a transport stream makes a track even without packets.
 fn add_new_tracks(packets: &[Packet<'_>], types: &Types, is_transport: bool, content: &mut Content) {
-    let mut streams: Vec<_> = types.iter().map(|(stream, _)| *stream).filter(|_| is_transport).collect();
+    let mut streams = if is_transport { types.iter().map(|(stream, _)| *stream).collect() } else { Vec::new() };
     for packet in packets {
         if !streams.contains(&packet.stream) && streams.len() < STREAMS_MAX {
             streams.push(packet.stream);
@@ -141,10 +141,12 @@ fn add_new_tracks(packets: &[Packet<'_>], types: &Types, is_transport: bool, con
         let mut of_it = packets.iter().filter(|packet| packet.stream == stream).peekable();
         let stream_type = types.iter().find(|(other, _)| *other == stream).map(|(_, stream_type)| *stream_type);
         let is_new = content.tracks.iter().all(|track| track.id != Some(stream));
-        let Some((media_type, codec)) = identify_type_and_codec(stream_type, of_it.peek().copied()).filter(|_| is_new)
-        else {
+        let Some((media_type, codec)) = identify_type_and_codec(stream_type, of_it.peek().copied()) else {
             continue;
         };
+        if !is_new {
+            continue;
+        }
         content.add_track(media_type, codec, Some(stream));
         if let Some((width, height)) = of_it.find_map(|packet| picture_size(packet.payload, codec)) {
             content.set_picture_size_once(width, height);
@@ -243,7 +245,11 @@ fn transport_payloads(bytes: &[u8], stride: usize) -> impl Iterator<Item = (u64,
     let first = (0..stride).find(|at| has_sync_bytes_at(bytes, *at, stride)).unwrap_or(bytes.len());
     bytes[first..].chunks(stride).filter_map(<[u8]>::first_chunk::<PACKET_BYTES>).filter_map(|packet| {
         let skipped = if packet[3] & 0x20 == 0 { 4 } else { 5 + usize::from(packet[4]) };
-        let payload = packet.get(skipped..).filter(|_| packet[0] == 0x47 && packet[1] & 0x80 == 0)?;
+        let payload = packet.get(skipped..)?;
+        let is_damaged = packet[0] != 0x47 || packet[1] & 0x80 != 0;
+        if is_damaged {
+            return None;
+        }
         Some((read_big_endian(packet, 1, 2)? & 0x1fff, packet[1] & 0x40 != 0, payload))
     })
 }
@@ -270,8 +276,10 @@ fn parse_program_packets(bytes: &[u8]) -> (Vec<Packet<'_>>, Types) {
     let mut at = find_pattern_offsets(bytes, b"\0\0\x01\xba").next().unwrap_or(bytes.len());
     while let Some(found) = bytes.get(at..).and_then(|rest| find_pattern_offsets(rest, b"\0\0\x01").next()) {
         let rest = &bytes[at + found..];
-        let length =
-            read_big_endian(rest, 4, 2).filter(|_| rest[3] > 0xba).and_then(|length| usize::try_from(length + 6).ok());
+        let length = match read_big_endian(rest, 4, 2) {
+            Some(length) if rest[3] > 0xba => usize::try_from(length + 6).ok(),
+            _ => None,
+        };
         let packet = &rest[..length.unwrap_or(3).min(rest.len())];
         if packet.get(3) == Some(&0xbc) {
             types.extend(parse_stream_map(packet).unwrap_or_default());
@@ -298,7 +306,11 @@ fn parse_stream_map(packet: &[u8]) -> Option<Types> {
 fn parse_pes(bytes: &[u8], pid: Option<u64>) -> Option<Packet<'_>> {
     let [0, 0, 1, id @ (PRIVATE | 0xc0..=0xef | 0xfd), _, _, header @ ..] = bytes else { return None };
     let (stamp, payload) = if header.first()? & 0xc0 == 0x80 {
-        (header.get(3..).filter(|_| header[1] & 0x80 != 0), header.get(3 + usize::from(*header.get(2)?)..)?)
+        let stamp = match header.get(3..) {
+            Some(stamp) if header[1] & 0x80 != 0 => Some(stamp),
+            _ => None,
+        };
+        (stamp, header.get(3 + usize::from(*header.get(2)?)..)?)
     } else {
         // MPEG-1 has stuffing and the size of a buffer before its timestamps.
         let rest = &header[header.iter().position(|byte| *byte != 0xff)?..];
@@ -320,8 +332,8 @@ fn parse_pes(bytes: &[u8], pid: Option<u64>) -> Option<Packet<'_>> {
     Some(Packet {
         stream: pid.unwrap_or_else(|| (*id).into()),
         id: *id,
-        ticks: ticks.filter(|_| is_timed),
-        decode_ticks: ticks_at(5).filter(|_| has_two),
+        ticks: if is_timed { ticks } else { None },
+        decode_ticks: if has_two { ticks_at(5) } else { None },
         payload,
     })
 }

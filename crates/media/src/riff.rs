@@ -107,7 +107,7 @@ fn read_avi(reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
         let is_continued = frames(reader, &extended, b"dmlh", 0) > frames(reader, &inside, b"avih", 16);
         content.is_unfinished |= is_continued && parts.iter().all(|part| &part.kind != b"AVIX");
     }
-    content.length_ms = length_ms.filter(|_| !content.is_unfinished);
+    content.length_ms = if content.is_unfinished { None } else { length_ms };
     cover.write_pauses_to_content(content, 0, !index.is_empty() && parts.iter().all(|part| &part.kind != b"AVIX"));
     Some(())
 }

@@ -52,14 +52,17 @@ pub(crate) fn parse_iso(text: &[u8]) -> Option<EmbeddedTime> {
     if as_utc.0 < DAY_MS {
         return None;
     }
-    let zoned = UnixMillis::from_rfc_3339(text).filter(|_| rest.contains(['+', '-']));
+    let zoned = if rest.contains(['+', '-']) { UnixMillis::from_rfc_3339(text) } else { None };
     Some(zoned.map_or(EmbeddedTime::NominalUtc(as_utc), EmbeddedTime::Start))
 }
 
 /// A time in Beijing, from its 14 digits.
 pub(crate) fn parse_beijing(digits: &str) -> Option<UnixMillis> {
     let part = |at: usize| digits.get(at..at + 2)?.parse::<i8>().ok();
-    let year = digits.get(..4)?.parse().ok().filter(|_| digits.len() == 14)?;
+    if digits.len() != 14 {
+        return None;
+    }
+    let year = digits.get(..4)?.parse().ok()?;
     let time = DateTime::new(year, part(4)?, part(6)?, part(8)?, part(10)?, part(12)?, 0).ok()?;
     Some(UnixMillis(CHINA.to_timestamp(time).ok()?.as_millisecond()))
 }

@@ -109,7 +109,7 @@ impl Timeline {
         moments: &[Moment],
         later: Option<u64>,
     ) -> Option<()> {
-        let next = moments.first().map(|moment| moment.ticks).or(later).filter(|_| !self.skips_middle);
+        let next = if self.skips_middle { None } else { moments.first().map(|moment| moment.ticks).or(later) };
         let near = PAUSE_MS_MIN * TICKS_PER_SECOND / 1000;
         let wrap = self.wrap;
         let far = near..wrap - near;

@@ -151,8 +151,10 @@ pub fn verify_package(
         unexplained: Unexplained::default(),
         faults: Faults::new(),
     };
-    let report = check.check_all(given, reader, advance);
-    report.filter(|_| check.faults.is_empty()).ok_or(check.faults)
+    match check.check_all(given, reader, advance) {
+        Some(report) if check.faults.is_empty() => Ok(report),
+        _ => Err(check.faults),
+    }
 }
 
 /// Where this time-stamp belongs in a package.
@@ -367,7 +369,11 @@ impl Check<'_> {
             });
             let items = whole.and_then(|whole| {
                 let items = verify_history_record(&whole, head, reader, &mut self.unexplained).flatten();
-                self.note_fault(&path, items.filter(|_| whole.seq == entry.seq).ok_or(Fault::Disagrees))
+                let agreed = match items {
+                    Some(items) if whole.seq == entry.seq => Ok(items),
+                    _ => Err(Fault::Disagrees),
+                };
+                self.note_fault(&path, agreed)
             });
             self.shared.insert(entry.seq, items);
         }

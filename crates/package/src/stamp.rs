@@ -254,7 +254,7 @@ impl<'a> Token<'a> {
             [status] => return Err(StampError::Refused(*status)),
             _ => return Err(StampError::Malformed),
         }
-        let national = { reply }.read_content_info(NATIONAL_SIGNED_DATA).ok().filter(|_| suite == Suite::All);
+        let national = if suite == Suite::All { { reply }.read_content_info(NATIONAL_SIGNED_DATA).ok() } else { None };
         let mut signed = national.map_or_else(|| reply.read_content_info(SIGNED_DATA), Ok)?.read_content(SEQUENCE)?;
         let _version = signed.read_content(INTEGER)?;
         let _algorithms = signed.read_content(SET)?;

@@ -188,9 +188,10 @@ impl<'a> Candidates<'a> {
     /// Whether a slot may go to this place for no other reason than load: the promise is kept, and no district gets more of the volume
     /// than the one that it leaves had.
     pub(crate) fn may_rebalance_slot_to(&self, leaving: &Leaving<'_>, to: &Slot) -> bool {
-        let Some(node) = self.nodes.iter().find(|node| node.id == to.node).filter(|_| self.contains_slot(to)) else {
+        let Some(node) = self.nodes.iter().find(|node| node.id == to.node) else { return false };
+        if !self.contains_slot(to) {
             return false;
-        };
+        }
         let (before, rest) = leaving.places.split_at(leaving.position);
         let others = || before.iter().chain(&rest[1..]);
         let in_district = |name: &DistrictName| others().filter(|(_, district)| district == name).count();

@@ -204,7 +204,9 @@ impl<'a> Level<'a> {
         read::for_each_unabandoned_volume(rows, |row| {
             if let Some(moving) = under_way.iter().find(|moving| moving.volume == row.id) {
                 let bytes = row.slot_bytes();
-                if let Some(from) = level.disks.get_mut(&moving.from.disk).filter(|_| !moving.moved) {
+                if let Some(from) = level.disks.get_mut(&moving.from.disk)
+                    && !moving.moved
+                {
                     from.bytes = from.bytes.saturating_sub(bytes);
                 }
                 return Ok(());

@@ -154,11 +154,11 @@ fn recording_figure_entry(film: &RecordingDeadlines<'_>, figure: Figure) -> Figu
 fn deadline_figures(rows: &(impl Rows + ?Sized), film: &RecordingDeadlines<'_>) -> Result<Vec<FigureEntry>, RowError> {
     let about = &film.item.description;
     // The officer owes the footage to the station (R-003-5a), which may be the one that delayed it.
-    let was_docked = match film.ingest_due.filter(|_| film.was_ingested_late()) {
-        Some(due) => {
+    let was_docked = match film.ingest_due {
+        Some(due) if film.was_ingested_late() => {
             history::was_docked_within(rows, &about.device, &(film.times.corrected_time(about.recorded_end)..=due))?
         }
-        None => false,
+        _ => false,
     };
     let ingest = |figure| FigureEntry { due: film.ingest_due, ..recording_figure_entry(film, figure) };
     let label = |figure| FigureEntry {
@@ -254,9 +254,10 @@ fn inspection_result_figures(
     };
     let (Some(of), Some(item)) = (of, record.items.first()) else { return Ok(Vec::new()) };
     let entries = inspection::read_item_results(rows, of, *item)?;
-    let Some(newest) = entries.last().filter(|_| entries[0].seq == seq) else {
+    let Some(newest) = entries.last() else { return Ok(Vec::new()) };
+    if entries[0].seq != seq {
         return Ok(Vec::new());
-    };
+    }
     let failed: Vec<_> = newest.heads.iter().filter(|(_, found)| !found.met).map(|(head, _)| head.as_str()).collect();
     let figure = if failed.is_empty() { Figure::Met } else { Figure::NotMet };
     let film = trace::read_item_or_trace(rows, *item)?.map(|found| found.item);
@@ -284,7 +285,7 @@ fn entry_from_record(
         at: record.wall,
         seq,
         activity: parse_fact(record, Fact::Activity),
-        item: record.items.first().copied().filter(|_| record.items.len() == 1),
+        item: if let [only] = record.items[..] { Some(only) } else { None },
         device: parse_fact(record, Fact::Device),
         request: parse_fact(record, Fact::Request),
         due: None,

@@ -38,7 +38,7 @@ pub fn count_equipment_by_unit(
     let mut officers: BTreeMap<UnitId, u64> = BTreeMap::new();
     for person in all_rows(&PRINCIPALS, rows)? {
         let records = person.revoked_at.is_none() && person.roles.contains(&Role::Recorder);
-        if let Some(unit) = person.unit.filter(|_| records) {
+        if records && let Some(unit) = person.unit {
             *officers.entry(unit).or_default() += 1;
         }
     }

@@ -309,8 +309,10 @@ impl Replay {
 /// the same records.
 #[must_use]
 pub fn find_unsupported_rules_version(record: &Record) -> Option<Unknown> {
-    let state =
-        record.fact_as_message(Fact::State).filter(|_| record.act == Act::NodeChange && record.refused.is_none())?;
+    let state = record.fact_as_message(Fact::State)?;
+    if record.act != Act::NodeChange || record.refused.is_some() {
+        return None;
+    }
     state.id().filter(|id| ["state-rules-first", "state-rules-raised"].contains(id))?;
     let version = |part: &Message| if let Message::Number(number) = part { u64::try_from(*number).ok() } else { None };
     let newest = state.self_and_nested_parts().into_iter().filter_map(version).max()?;

@@ -462,7 +462,7 @@ pub fn read_page(rows: &(impl Rows + ?Sized), after: &[u8], limit: usize) -> Res
         None => (TableId(0), None),
     };
     for table in tables.into_iter().filter(|table| *table >= first) {
-        let mut behind = last.take().filter(|_| table == first);
+        let mut behind = if table == first { last.take() } else { None };
         while found.len() < limit {
             let from = behind.as_ref().map_or_else(Vec::new, |key| [key.as_slice(), &[0]].concat());
             let stored = rows.scan(table, &from, std::ops::Bound::Unbounded, limit - found.len())?;

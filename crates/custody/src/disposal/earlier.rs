@@ -69,7 +69,7 @@ pub(super) fn replace_item_by_tombstone(
         decision.gone.insert(id, (item.original.size_bytes, item.original.blake3));
     }
     if let Some(whole) = derived::protection_source_item(&*decision.rows, &item.description)?
-        .filter(|_| decision.rules.protects_whole_recordings())
+        && decision.rules.protects_whole_recordings()
     {
         derived::tie_part_to_whole(decision.rows, whole, id);
     }

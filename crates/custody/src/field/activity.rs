@@ -184,8 +184,8 @@ pub fn read_attached_items(rows: &(impl Rows + ?Sized), activity: &ActivityRow) 
         let start = key.len().saturating_sub(16);
         let id = ItemId::try_from(&key[start..])
             .map_err(|error| RowError::Corrupt { table: ACTIVITY_ITEMS.name, detail: error.to_string() })?;
-        if let Some((recording, timed)) =
-            item_span_and_unpaused_parts(rows, activity, id)?.filter(|_| row.detached.is_none())
+        if let Some((recording, timed)) = item_span_and_unpaused_parts(rows, activity, id)?
+            && row.detached.is_none()
         {
             attached.recordings.push(recording);
             attached.timed.extend(timed);

@@ -57,7 +57,8 @@ pub(super) fn parse_delay_reason(
         None if is_return && is_first && !command.reason.trim().is_empty() => {
             return Ok(Some(named(&command.reason).unwrap_or_else(|| explained(&command.reason))));
         }
-        None => return Ok(named(&command.reason).filter(|_| is_return)),
+        None if is_return => return Ok(named(&command.reason)),
+        None => return Ok(None),
     };
     // Where the text knows no later deadline, nobody can mean one.
     let Some(first) = known.first() else { return Ok(Some(explained(said))) };

@@ -608,6 +608,8 @@ pub(crate) fn set_device_numbers(decision: &mut Decision<'_>, command: &NumberDe
 /// FAT keeps no case, so numbers are in capitals. No camera writes wide characters, and a comma means that two were meant.
 fn normalise_number(number: &DeviceId) -> Result<DeviceId, Refusal> {
     let is_typo = |letter| matches!(letter, ',' | '、' | '\u{ff01}'..='\u{ff5e}');
-    let capitals = number.as_str().to_ascii_uppercase().parse().ok().filter(|_| !number.as_str().contains(is_typo));
-    capitals.ok_or_else(|| Refusal::invalid(msg!("device-number-mistyped", number)))
+    match number.as_str().to_ascii_uppercase().parse() {
+        Ok(capitals) if !number.as_str().contains(is_typo) => Ok(capitals),
+        _ => Err(Refusal::invalid(msg!("device-number-mistyped", number))),
+    }
 }

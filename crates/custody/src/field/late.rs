@@ -35,8 +35,9 @@ impl<'a> RecordingDeadlines<'a> {
     /// The recordings that count for an activity.
     pub fn all_for_activity(activity: &'a ActivityRow, report: &'a ActivityReport) -> impl Iterator<Item = Self> {
         report.items.iter().filter(|one| one.counts).map(|one| {
-            let due = |due: &Option<Deadline>| {
-                due.as_ref().filter(|_| !one.item.is_left_out_of_reports()).map(|it| it.earliest)
+            let due = |due: &Option<Deadline>| match due {
+                Some(due) if !one.item.is_left_out_of_reports() => Some(due.earliest),
+                _ => None,
             };
             Self {
                 id: one.id,

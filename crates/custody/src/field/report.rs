@@ -216,7 +216,9 @@ fn item_report(
         // The opening of the activity said what was missing.
         times.labelled_at = Some(item.sealed_at.max(activity.opened_at));
     }
-    let [ingest_due, label_due] = [ingest_due, label_due].map(|due| due.filter(|_| !item.is_left_out_of_reports()));
+    let is_left_out = item.is_left_out_of_reports();
+    let ingest_due = if is_left_out { None } else { ingest_due };
+    let label_due = if is_left_out { None } else { label_due };
     let is_sealed_late = deadline::timeliness_at(ingest_due, Some(item.sealed_at), now) == Timeliness::Late;
     let came = if is_sealed_late { first_sealed_at(rows, &item)? } else { item.sealed_at };
     let ingest = deadline::timeliness_at(ingest_due, Some(came), now);

@@ -128,8 +128,10 @@ pub fn holder_if_docking_overdue(
     if !is_expected {
         return Ok(None);
     }
-    let since =
-        history::last_docked_or_issued_at(rows, &camera.id)?.filter(|_| camera.device_type.is_recording_device());
+    let since = history::last_docked_or_issued_at(rows, &camera.id)?;
+    if !camera.device_type.is_recording_device() {
+        return Ok(None);
+    }
     Ok(since.filter(|since| now.ms_since(*since) > UNDOCKED_MS).map(|since| (holder, since)))
 }
 

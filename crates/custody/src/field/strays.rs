@@ -123,11 +123,8 @@ fn refile_items_under_camera(
         let times =
             activity::item_times(rows, *id)?.with_shown_values_added_to_history(decision.rules, &item.description);
         let user = history::holder_at(rows, device, times.corrected_time(item.description.recorded_start))?;
-        ITEM_TIMES.write(
-            rows,
-            id,
-            &ItemTimesRow { user: user.filter(|_| !item.description.is_from_old_store()), ..times },
-        );
+        let user = if item.description.is_from_old_store() { None } else { user };
+        ITEM_TIMES.write(rows, id, &ItemTimesRow { user, ..times });
         if decision.rules.protects_whole_recordings() && !decision.rules.ties_companions_by_every_name() {
             companion::earlier::index_and_tie_to_film(
                 rows,

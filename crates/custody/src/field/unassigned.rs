@@ -68,7 +68,7 @@ pub fn status_if_unassigned(
     let times = activity::item_times(rows, id)?;
     let rules = deadline::from_profile(&in_force::shared_profile_of_unit(rows, &about.unit)?.profile);
     let started = corrected_start(item, &times);
-    let length_ms = about.length_ms().filter(|_| about.is_video_or_audio()).unwrap_or(0);
+    let length_ms = if about.is_video_or_audio() { about.length_ms().unwrap_or(0) } else { 0 };
     let (ingest_due, label_due) = started
         .map(|at| deadline::unassigned_item_deadlines(&rules, at.plus_ms(length_ms), item.seq))
         .unwrap_or_default();
@@ -91,7 +91,7 @@ pub fn status_if_unassigned(
         ingest: if is_undated { Timeliness::Open } else { ingest },
         is_undated,
         label: deadline::timeliness_at(label_due.as_ref(), times.labelled_at, now),
-        ingest_due: ingest_due.map(|due| due.earliest).filter(|_| !is_undated),
+        ingest_due: if is_undated { None } else { ingest_due.map(|due| due.earliest) },
         label_due: label_due.map(|due| due.earliest),
         started,
         times,

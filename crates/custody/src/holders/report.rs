@@ -140,8 +140,9 @@ pub(crate) fn record_sighting_if_item_removed(
 ) -> Result<(), Stop> {
     let rows = &*decision.rows;
     let is_removed = matches!(standing::item_status(rows, item)?, Some(ItemStatus::Removed(_)));
-    let Some(was) = trace::read_item_or_trace(rows, item)?.filter(|_| is_removed).map(|gone| gone.item) else {
-        return Ok(());
+    let was = match trace::read_item_or_trace(rows, item)? {
+        Some(gone) if is_removed => gone.item,
+        _ => return Ok(()),
     };
     // A station also checks the copy in its spool, which the removal lists and has erased.
     let is_registered =

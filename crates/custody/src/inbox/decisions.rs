@@ -343,9 +343,10 @@ pub(super) fn add_profile_and_unit_entries(desk: &mut Desk<'_>) -> Result<(), St
 pub(super) fn add_mandate_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     desk.for_each_row(&MANDATES, &(), |desk, key, row| {
         for one in row.mandates {
-            let Some(holder) = parse_name_key(key).filter(|_| one.state_name(desk.now) == "unconfirmed") else {
+            let Some(holder) = parse_name_key(key) else { continue };
+            if one.state_name(desk.now) != "unconfirmed" {
                 continue;
-            };
+            }
             let step = ConfirmMandate { holder, mandate: one.seq };
             let entry = Entry::new(Kind::ConfirmMandate, &step.holder).with_initiator(&one.given_by, one.at, one.seq);
             desk.add_entry_by_dry_run(Entry { text: one.document, unit: one.scope.unit, ..entry }, step.into())?;

@@ -208,10 +208,8 @@ fn add_entries_for_activity(desk: &mut Desk<'_>, row: &ActivityRow) -> Result<()
         .collect();
     let items = report.unlabelled_items().filter(|item| is_own || (leads && overdue.contains(&item.id))).count() as u64;
     if items > 0 {
-        let due = report
-            .label_due
-            .as_ref()
-            .filter(|_| report.unlabelled_items().any(|one| !one.item.is_left_out_of_reports()));
+        let is_any_reported = report.unlabelled_items().any(|one| !one.item.is_left_out_of_reports());
+        let due = if is_any_reported { report.label_due.as_ref() } else { None };
         desk.add_entry(Entry { items, ..entry(Kind::LabelActivity, due) }, Act::ItemLabel);
     }
     if matches!(report.preservation, PreservationStatus::Gaps(_)) && (is_own || leads) {
@@ -261,7 +259,9 @@ pub(super) fn add_inspection_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
         Ok(())
     })?;
     own.sort_by_key(|(seq, ..)| *seq);
-    while let Some((seq, of, at, text)) = own.pop().filter(|_| desk.may_continue_else_mark_cut()) {
+    while let Some((seq, of, at, text)) = own.pop()
+        && desk.may_continue_else_mark_cut()
+    {
         let items = inspection::build_sheet(desk.rows, of)?.missing_result_count() as u64;
         if items > 0 {
             let entry = Entry::new(Kind::EnterResults, &format_inspection_id(of)).with_initiator(&desk.who.id, at, seq);

@@ -177,7 +177,7 @@ fn assign_item_to_camera(
     let times = activity::item_times(rows, id)?.with_shown_values_added_to_history(decision.rules, &item.description);
     let ItemTimesRow { clock, user, .. } = activity::clock_offset_and_officer_at_seal(rows, &item.description)?;
     // A time that cannot be true does not tell who had the camera.
-    let user = user.filter(|_| times.undated_at.is_none());
+    let user = if times.undated_at.is_none() { user } else { None };
     ITEM_TIMES.write(rows, &id, &ItemTimesRow { clock, user, ..times });
     let (_, profile) = newest_profile(rows, &item.retention.profile)?;
     Ok(naming::assign_name_number(rows, id, &item, &profile.profile)?)

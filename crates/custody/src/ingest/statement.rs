@@ -108,8 +108,11 @@ pub(crate) fn correct_item_description(decision: &mut Decision<'_>, command: &Co
     );
     facts.insert(Fact::Before, was.trim_end().into());
     // The record of the seal, or of an earlier correction, has the stretches that these replace.
-    let form = item.description.facts.as_deref().filter(|_| command.blanks.is_some()).and_then(render_media_facts);
-    facts.extend(form.map(|form| (Fact::Form, form.into())));
+    if command.blanks.is_some()
+        && let Some(form) = item.description.facts.as_deref().and_then(render_media_facts)
+    {
+        facts.insert(Fact::Form, form.into());
+    }
     facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
     Ok(decision.append_record(Act::ItemCorrect, Rule::G4, vec![id], facts))
 }

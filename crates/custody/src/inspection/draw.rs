@@ -527,7 +527,7 @@ pub(crate) fn require_inspector_or_unit_head_role<'a>(
     inspection: &'a InspectionRule,
     what: Message,
 ) -> Result<(Role, &'a Source), Refusal> {
-    let daily = inspection.daily.as_ref().filter(|_| who.unit.is_some());
+    let daily = if who.unit.is_some() { inspection.daily.as_ref() } else { None };
     let head = daily.and_then(|daily| Some((*who.roles.iter().find(|role| daily.by.contains(role))?, daily)));
     match (require_inspecting_role(who, inspection, what), head) {
         (Ok(role), _) => Ok((role, &inspection.source)),

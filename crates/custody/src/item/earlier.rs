@@ -40,5 +40,5 @@ pub(super) fn recording_quarantine_refusal(
             (false, _) => {}
         }
     }
-    Ok(shut.filter(|_| !is_admitted))
+    Ok(if is_admitted { None } else { shut })
 }

@@ -496,7 +496,7 @@ fn edit_trigger_correction_mark(
         ACTIVITY_KEEPING.write(decision.rows, &activity, &row);
     }
     let code = code.ok_or_else(|| target_not_found_refusal("trigger", seq))?;
-    let standing = standing.filter(|_| changed.is_empty());
+    let standing = if changed.is_empty() { standing } else { None };
     Ok((
         msg!(
             "correction-target-activity-trigger",
@@ -564,7 +564,10 @@ fn unit_of_gone_item_marked_by_record(
     let row = keeping::read(rows, item)?;
     let mut set = row.extensions.iter().map(|one| one.seq).chain(row.triggers.iter().map(|one| one.seq));
     let keeps = set.any(|set| set == seq) && Rules::read(rows)?.protects_whole_recordings();
-    Ok(tombstone::read_tombstone(rows, item)?.filter(|_| keeps).map(|was| was.unit().clone()))
+    Ok(match tombstone::read_tombstone(rows, item)? {
+        Some(was) if keeps => Some(was.unit().clone()),
+        _ => None,
+    })
 }
 
 /// A station may name an activity of another unit. A trigger of that activity can be taken back only by people whose
@@ -601,11 +604,11 @@ fn read_correction_within_reach(
         decision.note_item(item);
     }
     let gone = row.mistake.item().map(|item| tombstone::read_tombstone(&*decision.rows, item)).transpose()?.flatten();
-    match gone
-        .filter(|_| matches!(row.mistake, Mistake::Trigger(..)) && decision.rules.ends_all_decisions_by_validity())
-    {
-        Some(was) => require_within_unit(by, was.unit())?,
-        None => check_rights_over_mistake(decision.rows, by, &row.mistake)?,
+    let goes_by_tombstone =
+        matches!(row.mistake, Mistake::Trigger(..)) && decision.rules.ends_all_decisions_by_validity();
+    match gone {
+        Some(was) if goes_by_tombstone => require_within_unit(by, was.unit())?,
+        _ => check_rights_over_mistake(decision.rows, by, &row.mistake)?,
     }
     Ok(row)
 }

@@ -142,8 +142,11 @@ pub fn scope_items_plus_surviving_members(
             }
         }
     }
-    for activity in activities_of_gone_scope_items(rows, scope, Some(who))?.iter().filter(|_| named.len() == gone.len())
-    {
+    let activities = activities_of_gone_scope_items(rows, scope, Some(who))?;
+    if named.len() != gone.len() {
+        return Ok(all);
+    }
+    for activity in &activities {
         for (key, _) in ACTIVITY_ITEMS.scan(rows, activity, None, limits::ACTIVITY_ITEMS_MAX)? {
             if let Some(id) = key.last_chunk().map(|id| ItemId::new(*id))
                 && is_reached(id)?

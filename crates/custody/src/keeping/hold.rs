@@ -430,8 +430,10 @@ fn check_may_widen(by: &PrincipalRow, command: &PlaceHold, row: HoldRow) -> Resu
 /// Activities that a scope covers whole. Refuses with `NOT_FOUND` where an item is not there.
 pub fn activities_of_scope(rows: &(impl Rows + ?Sized), scope: &HoldScope) -> Result<BTreeSet<ActivityId>, Stop> {
     let mut activities = BTreeSet::new();
-    for item in scope.items.iter().filter(|_| scope.whole_activities) {
-        activities.extend(shared::all_activities_of_item(rows, *item, &read_sealed(rows, *item)?)?);
+    if scope.whole_activities {
+        for item in &scope.items {
+            activities.extend(shared::all_activities_of_item(rows, *item, &read_sealed(rows, *item)?)?);
+        }
     }
     Ok(activities)
 }

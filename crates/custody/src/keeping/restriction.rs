@@ -70,7 +70,9 @@ impl Restrictions {
     /// Notes whether whoever releases the item from these records knows that it may differ from its film.
     pub(super) fn note_if_released_as_same_as_film(&mut self, records: &[RecordSeq], may_differ: bool) {
         self.released_as_alike.retain(|record| !records.contains(record));
-        self.released_as_alike.extend(records.iter().filter(|_| !may_differ));
+        if !may_differ {
+            self.released_as_alike.extend(records);
+        }
     }
 }
 
@@ -377,9 +379,9 @@ fn write_and_record(
     let mut row = keeping::read(&*decision.rows, id)?;
     if decision.rules.protects_whole_recordings() {
         let standing = set.own.iter().map(|own| (format!("restriction.{}", own.seq.0), own.kind.name().to_owned()));
-        facts.extend(
-            Fact::Form.pair_with_value_if_some(render_form_fields(&standing.collect()).filter(|_| set.own.len() > 1)),
-        );
+        if set.own.len() > 1 {
+            facts.extend(Fact::Form.pair_with_value_if_some(render_form_fields(&standing.collect())));
+        }
         facts.insert(Fact::Count, (set.own.len() as u64).into());
         row.restrictions = Some(set);
     }

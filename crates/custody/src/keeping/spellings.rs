@@ -34,7 +34,9 @@ pub(super) fn other_spellings(
     let mut others = BTreeSet::from_iter(SENT.values_under_prefix(rows, &normal_form_digest(activity))?);
     if others.remove(activity) {
         let opened = opened_spellings(rows, activity)?;
-        others.extend(opened.iter().filter(|_| !opened.contains(activity)).cloned());
+        if !opened.contains(activity) {
+            others.extend(opened);
+        }
     }
     Ok(others)
 }

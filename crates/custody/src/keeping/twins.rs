@@ -49,7 +49,10 @@ pub(crate) fn spread_secret_to_twins(decision: &mut Decision<'_>, id: ItemId, by
     let twins = item_and_identical_copies(&*decision.rows, id)?;
     let Some(blake3) = twins.last().map(|(_, row)| row.original.blake3) else { return Ok(()) };
     let all = bytes::items_with_blake3(&*decision.rows, blake3)?;
-    for source in all.iter().filter(|_| all.len() > 1) {
+    if all.len() <= 1 {
+        return Ok(());
+    }
+    for source in &all {
         let said = keeping::protection_in_effect(&*decision.rows, *source)?;
         let is_classed = said.class.as_ref().is_some_and(|set| set.class == Class::StateSecret);
         let is_suspected = said.cited_restriction().is_some_and(|set| set.kind == RestrictionKind::SuspectedSecret);

@@ -194,9 +194,13 @@ pub(crate) fn confirm_passkey(decision: &mut Decision<'_>, command: &ConfirmPass
     let wrong = |message: Message| {
         Stop::from(Refusal::new(Reason::WrongState, Rule::C5, message, msg!("hint-invite-person-again")))
     };
-    let Some(officer) = row.officer.filter(|_| row.person == person.id && row.state == PasskeyState::Unconfirmed)
-    else {
-        return Err(wrong(msg!("passkey-not-awaiting-confirmation", passkey = row.key.short(), person = person.id)));
+    let awaits_confirmation = row.person == person.id && row.state == PasskeyState::Unconfirmed;
+    let officer = match row.officer {
+        Some(officer) if awaits_confirmation => officer,
+        _ => {
+            let message = msg!("passkey-not-awaiting-confirmation", passkey = row.key.short(), person = person.id);
+            return Err(wrong(message));
+        }
     };
     let officer = access::identify_principal(&*decision.rows, &officer).map_err(|stop| match stop {
         Stop::Refused(_) => wrong(msg!("passkey-registrar-certificate-ended")),

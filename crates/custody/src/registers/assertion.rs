@@ -54,7 +54,7 @@ pub fn verify<'a>(rules: Rules, rp_id: &str, signature: &'a Signature) -> Result
         return Err(unreadable_refusal());
     }
     let read = parse_client_data_by_fixed_prefix(client)
-        .or_else(|| parse_client_data(client).filter(|_| rules.accepts_https_and_signature_forms()));
+        .or_else(|| if rules.accepts_https_and_signature_forms() { parse_client_data(client) } else { None });
     let (challenge, origin) = read.ok_or_else(unreadable_refusal)?;
     let counter = check_authenticator_data(rp_id, authenticator)?;
     if !signature::is_valid_passkey_signature(&[authenticator, &sha256(client)].concat(), signature) {
@@ -76,7 +76,10 @@ fn parse_client_data(client: &[u8]) -> Option<(&str, &str)> {
         cross_origin: bool,
         top_origin: Option<&'a str>,
     }
-    let data: ClientData<'_> = serde_json::from_slice(client).ok().filter(|_| client.starts_with(b"{"))?;
+    let data: ClientData<'_> = serde_json::from_slice(client).ok()?;
+    if !client.starts_with(b"{") {
+        return None;
+    }
     let is_ours = data.r#type == "webauthn.get" && !data.cross_origin && data.top_origin.is_none();
     is_ours.then_some((data.challenge, data.origin))
 }

@@ -109,7 +109,10 @@ pub(crate) fn add_or_remove_witness(decision: &mut Decision<'_>, command: &SetWi
         check_url(decision.rules, &command.url)?;
         let mut witnesses = read_all(&*decision.rows)?;
         let new = WitnessRow { url: String::new(), standing: WitnessStatus::New, seen: 0, seq: decision.next_seq() };
-        let row = witnesses.remove(&command.key).filter(|_| command.policy.is_none()).unwrap_or(new);
+        let row = match witnesses.remove(&command.key) {
+            Some(known) if command.policy.is_none() => known,
+            _ => new,
+        };
         witnesses.insert(command.key.clone(), WitnessRow { url: command.url.clone(), ..row });
         WITNESSES.write(decision.rows, &(), &witnesses);
         facts.insert(Fact::Address, command.url.as_str().into());
@@ -136,7 +139,7 @@ pub(crate) fn record_witness_standing(decision: &mut Decision<'_>, command: &Not
 
 /// Refuses an address that nodes cannot ask, or one with a password: it stands in a record.
 pub(crate) fn check_url(rules: Rules, url: &str) -> Result<(), Refusal> {
-    let secure = url.strip_prefix("https://").filter(|_| rules.accepts_https_and_signature_forms());
+    let secure = if rules.accepts_https_and_signature_forms() { url.strip_prefix("https://") } else { None };
     let rest = url.strip_prefix("http://").or(secure).unwrap_or_default();
     let is_plain = rest.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'@');
     if is_plain && (1..=limits::NAME_BYTES_MAX).contains(&rest.len()) {

@@ -317,7 +317,9 @@ pub(crate) fn revoke_and_record(
 fn remove_ended_mandates(decision: &mut Decision<'_>, holder: &PrincipalId, row: &mut MandatesRow) {
     let now = decision.wall;
     for ended in row.mandates.extract_if(.., |mandate| matches!(mandate.state_name(now), "over" | "revoked")) {
-        if let Some(step) = ended.confirmed.filter(|_| decision.rules.ends_all_decisions_by_validity()) {
+        if let Some(step) = ended.confirmed
+            && decision.rules.ends_all_decisions_by_validity()
+        {
             PAST_CONFIRMATIONS.write(decision.rows, (holder.clone(), ended.seq), &step);
         }
     }
@@ -330,8 +332,10 @@ pub(crate) fn mandate_steps_behind_approvals(
     row: &RequestRow,
 ) -> Result<Vec<(PrincipalId, RecordSeq)>, RowError> {
     let mut steps = Vec::new();
-    let rules = Rules::read(rows)?;
-    for approval in row.approvals.iter().filter(|_| rules.ends_all_decisions_by_validity()) {
+    if !Rules::read(rows)?.ends_all_decisions_by_validity() {
+        return Ok(steps);
+    }
+    for approval in &row.approvals {
         let Some(under) = &approval.mandate else { continue };
         steps.push((under.given_by.clone(), under.mandate));
         let held = MANDATES.read(rows, &approval.approver)?.unwrap_or_default().mandates;

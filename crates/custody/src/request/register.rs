@@ -410,5 +410,8 @@ pub fn receiver_name(
     let said = |name: &str| [registered, &request.fields].into_iter().find_map(|form| form.get(name));
     let receivers = ["receiving_org", "viewer_org", "viewer_dept", "applicant_unit", RECIPIENT_KIND];
     let approved = ["receiving_org", "recipient"].into_iter().find_map(|name| request.fields.get(name));
-    approved.filter(|_| rules.hold_names_approved_receiver()).or_else(|| receivers.into_iter().find_map(said)).cloned()
+    match approved {
+        Some(approved) if rules.hold_names_approved_receiver() => Some(approved.clone()),
+        _ => receivers.into_iter().find_map(said).cloned(),
+    }
 }

@@ -280,7 +280,7 @@ impl RegisteredUse<'_> {
         item: ItemId,
     ) -> Result<String, RowError> {
         let hidden = !self.sees_restricted && keeping::protection_in_effect(rows, item)?.is_text_hidden();
-        let shown = entered.contents.get(&item).filter(|_| !hidden);
+        let shown = if hidden { None } else { entered.contents.get(&item) };
         Ok(shown.cloned().unwrap_or_else(|| item.to_string()))
     }
 }

@@ -109,7 +109,9 @@ pub(crate) fn affected_items(
 ) -> Result<Touched, RowError> {
     let mut ids = BTreeSet::<[u8; 16]>::new();
     for ((table, key), value) in changes {
-        if let Some(original) = key.first_chunk::<16>().filter(|_| *table == KEEPING.id) {
+        if *table == KEEPING.id
+            && let Some(original) = key.first_chunk::<16>()
+        {
             ids.extend(
                 derived::derived_items_and_companions(before, ItemId::new(*original))?
                     .iter()
@@ -120,7 +122,9 @@ pub(crate) fn affected_items(
             ids.extend(key.first_chunk::<16>());
         } else if *table == ACTIVITY_ITEMS.id {
             ids.extend(key.last_chunk::<16>());
-        } else if let Some(value) = value.as_ref().filter(|_| *table == ACTIVITIES.id) {
+        } else if *table == ACTIVITIES.id
+            && let Some(value) = value
+        {
             let row = ACTIVITIES.decode(value)?;
             if ACTIVITIES
                 .read(before, &row.id)?

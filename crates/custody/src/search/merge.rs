@@ -85,7 +85,9 @@ impl Range {
     ) -> Result<Option<IndexPosition>, RowError> {
         self.asked_count += 1;
         self.fetched.drain(..self.fetched.partition_point(|(position, _)| *position < from));
-        if let Some(prefix) = self.prefix.as_deref().filter(|_| self.fetched.is_empty()) {
+        if let Some(prefix) = self.prefix.as_deref()
+            && self.fetched.is_empty()
+        {
             let least = if table == POSTINGS.id { FETCH_POSTINGS_MIN } else { FETCH_ROWS_MIN };
             let limit = std::mem::take(&mut self.asked_count).clamp(least, FETCH_ROWS_MAX);
             let first = [prefix, &from.to_bytes()].concat();

@@ -96,9 +96,10 @@ fn visit_from_single_recording(rows: &dyn Rows, who: &PrincipalRow, id: ItemId) 
         !(about.device.is_desk() || about.is_paper_document() || about.is_companion() || item.quarantined);
     let is_own =
         times.user.as_ref().unwrap_or(&item.sent_by) == &who.id && !activity::is_item_disowned_by(&item, &who.id);
-    let Some(start) =
-        unassigned::corrected_start(&item, &times).or(times.undated_at).filter(|_| is_recording && is_own)
-    else {
+    if !is_recording || !is_own {
+        return Ok(None);
+    }
+    let Some(start) = unassigned::corrected_start(&item, &times).or(times.undated_at) else {
         return Ok(None);
     };
     // It waits among the doubtful matches.

@@ -153,11 +153,10 @@ impl Recording {
     fn load(rows: &dyn Rows, id: ItemId, item: ItemRow) -> Result<Option<Self>, RowError> {
         let times = activity::item_times(rows, id)?;
         let is_disowned = times.user.as_ref().is_some_and(|user| activity::is_item_disowned_by(&item, user));
-        let Some(start) =
-            unassigned::corrected_start(&item, &times).filter(|_| !is_disowned && !item.is_resealed_after_disposal())
-        else {
+        let Some(start) = unassigned::corrected_start(&item, &times) else { return Ok(None) };
+        if is_disowned || item.is_resealed_after_disposal() {
             return Ok(None);
-        };
+        }
         let end = start.plus_ms(item.description.length_ms().unwrap_or(0));
         let receivers = history::pending_receivers_during(rows, &item.description.device, start, end)?;
         let is_changing_hands = !receivers.is_empty();

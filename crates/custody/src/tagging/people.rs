@@ -125,8 +125,10 @@ fn match_by_card(
     let given = said.certificate.trim();
     let called = people_named(rows, &name)?;
     let mut holders = Vec::new();
-    for id in cards.get(&fold_lookalikes(given)).filter(|_| !given.is_empty()).into_iter().flatten() {
-        holders.extend(PRINCIPALS.read(rows, id)?);
+    if !given.is_empty() {
+        for id in cards.get(&fold_lookalikes(given)).into_iter().flatten() {
+            holders.extend(PRINCIPALS.read(rows, id)?);
+        }
     }
     // A replaced card counts only beside its holder's name, because it may have been a slip.
     let mut former_holders = Vec::new();

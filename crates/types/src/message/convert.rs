@@ -167,7 +167,7 @@ pub mod specialise {
 
     impl<T: Error + ?Sized> Failed for &Value<'_, T> {
         fn convert(&self, with_causes: bool) -> Message {
-            let causes = self.0.source().filter(|_| with_causes).map(Message::from_error);
+            let causes = if with_causes { self.0.source().map(Message::from_error) } else { None };
             causes.into_iter().fold(Message::english_prose(self.0), Message::with_cause)
         }
     }

@@ -75,8 +75,10 @@ impl Cursor<'_> {
         }
         self.consume_any_word(&["北京时间"]);
         let midnight = |date: Date| UnixMillis::from_beijing_datetime(date.into()).ok_or(Flaw::Impossible);
-        let mut month = self;
-        if let Some((year, month)) = month.parse_year_and_month().filter(|_| month.0.is_empty()) {
+        let mut rest = self;
+        if let Some((year, month)) = rest.parse_year_and_month()
+            && rest.0.is_empty()
+        {
             return midnight(checked_date(year, month, 1)?).map(TypedTime::Month);
         }
         let is_in_figures = self.0.is_ascii() && !self.0.contains('/');
@@ -130,8 +132,11 @@ impl Cursor<'_> {
             Some(checked_date(year, month, rest.parse_digits(1..=2)?))
         };
         self.parse_or_backtrack(in_figures).or_else(|| {
-            let year =
-                self.parse_or_backtrack(|rest| rest.parse_year().filter(|_| rest.consume_any_word(&["年"]).is_some()));
+            let year = self.parse_or_backtrack(|rest| {
+                let year = rest.parse_year()?;
+                rest.consume_any_word(&["年"])?;
+                Some(year)
+            });
             let is_implied = year.is_none();
             let year = year.or_else(|| Some(today?.year().into()))?;
             let (month, _, day, _) = (
@@ -211,7 +216,11 @@ impl Cursor<'_> {
     fn parse_time_in_words(&mut self) -> Option<(i64, i64, Option<i64>)> {
         let (hour, _) = (self.parse_number_below_100()?, self.consume_any_word(&["点钟", "点", "时"])?);
         let with = |unit| {
-            move |rest: &mut Self| rest.parse_number_below_100().filter(|_| rest.consume_any_word(&[unit]).is_some())
+            move |rest: &mut Self| {
+                let number = rest.parse_number_below_100()?;
+                rest.consume_any_word(&[unit])?;
+                Some(number)
+            }
         };
         let minute = self.parse_or_backtrack(with("分"));
         let second = minute.and_then(|_| self.parse_or_backtrack(with("秒")));
@@ -225,7 +234,10 @@ impl Cursor<'_> {
         // 8点30 is clear. 8点5 may be half past.
         let is_long = self.0.trim().chars().nth(1).is_some() || self.0.contains('十');
         let minute = minute.or_else(|| {
-            self.parse_or_backtrack(|rest| rest.parse_number_below_100().filter(|_| is_long && rest.0.is_empty()))
+            self.parse_or_backtrack(|rest| {
+                let minute = rest.parse_number_below_100()?;
+                if is_long && rest.0.is_empty() { Some(minute) } else { None }
+            })
         });
         self.consume_any_word(&["整"]);
         Some((hour, minute.unwrap_or(0), second.map(|second| second * 1000)))
@@ -254,7 +266,10 @@ impl Cursor<'_> {
             .parse_or_backtrack(Self::parse_time_with_colons)
             .or_else(|| self.parse_or_backtrack(Self::parse_time_without_colons));
         // In a roster, `01:30+1` is on the next day.
-        let read = read.or_else(|| Some((self.parse_digits(1..=1).filter(|_| is_universal)?, 0, None)));
+        let read = read.or_else(|| {
+            let hours = self.parse_digits(1..=1)?;
+            if is_universal { Some((hours, 0, None)) } else { None }
+        });
         let zone_ms = match (sign, read) {
             ("+", Some((hours @ ..=14, minutes @ (0 | 30 | 45), None))) => hours * HOUR_MS + minutes * 60_000,
             ("+", _) => return Err(Flaw::Unknown),
@@ -311,7 +326,7 @@ impl Cursor<'_> {
         let rest = self.0.trim_start();
         let (digits, rest) = rest.split_at(rest.bytes().take_while(u8::is_ascii_digit).count());
         self.0 = rest;
-        digits.parse().ok().filter(|_| lengths.contains(&digits.len()))
+        if lengths.contains(&digits.len()) { digits.parse().ok() } else { None }
     }
 
     /// The first of these words that comes next.
@@ -441,9 +456,11 @@ mod tests {
                 format!("{}{of_twelve}点{minute}分", if hour == 0 { "凌晨" } else { ["上午", "下午"][half] }),
             ];
             let typed = format!("{}{}", dates[below(4)], clocks[below(4)]);
-            let wide = |letter: char| char::from_u32(u32::from(letter) + 0xfee0).filter(|_| letter.is_ascii_graphic());
-            let mut letters: Vec<_> =
-                typed.chars().map(|letter| wide(letter).filter(|_| below(4) == 0).unwrap_or(letter)).collect();
+            let widen_sometimes = |letter: char| match char::from_u32(u32::from(letter) + 0xfee0) {
+                Some(wide) if letter.is_ascii_graphic() && below(4) == 0 => wide,
+                _ => letter,
+            };
+            let mut letters: Vec<_> = typed.chars().map(widen_sometimes).collect();
             assert_eq!(String::from_iter(&letters).parse(), Ok(at), "{typed}");
             assert_eq!(at.to_string().parse(), Ok(at));
             letters.insert(below(letters.len() + 1), ['某', 'x', '#', '前', '٣'][below(5)]);

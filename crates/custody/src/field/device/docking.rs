@@ -163,9 +163,11 @@ pub(crate) fn finish_docking(decision: &mut Decision<'_>, command: &FinishDockin
 
 /// Whether a docking is the newest word on what the device holds.
 fn is_latest_docking(decision: &Decision<'_>, id: &DeviceId, docked_at: Option<UnixMillis>) -> Result<bool, Stop> {
-    match docked_at.filter(|_| decision.rules.knows_station_service()) {
-        Some(at) => Ok(!history::has_docked_or_moved_since(&*decision.rows, id, at)?),
-        None => Ok(true),
+    match docked_at {
+        Some(at) if decision.rules.knows_station_service() => {
+            Ok(!history::has_docked_or_moved_since(&*decision.rows, id, at)?)
+        }
+        _ => Ok(true),
     }
 }
 

@@ -56,14 +56,16 @@ pub(crate) fn clock_offset_for_recording(
         let clock = offset_ms.map(|offset_ms| ClockOffset { offset_ms, measured_at: at, against, entry: number });
         later = (DEVICE_TIME_MIN..=at).contains(&started).then_some((clock, started));
     }
-    fitting.extend(later.filter(|_| count <= ENTRIES_BACK_MAX).map(|(clock, _)| clock));
+    if count <= ENTRIES_BACK_MAX {
+        fitting.extend(later.map(|(clock, _)| clock));
+    }
     let offset_ms = |clock: &Option<ClockOffset>| clock.as_ref().map(|clock| clock.offset_ms);
     let oldest = fitting.pop().flatten();
     let agrees = |other: &Option<ClockOffset>| {
         offset_ms(other).zip(offset_ms(&oldest)).is_some_and(|(one, other)| one.abs_diff(other) <= AGREEMENT_MS)
     };
     let is_certain = fitting.iter().all(agrees);
-    Ok(oldest.filter(|_| is_certain))
+    Ok(if is_certain { oldest } else { None })
 }
 
 /// Whether the device has been docked again or has moved since a time.

@@ -99,7 +99,7 @@ pub(super) fn seal_item(
     ITEMS.write(decision.rows, &item, &row);
     RECORDINGS.write(decision.rows, &content_and_description_digest(&row.description, &row.original), &item);
     if let Some(content) = recording::content_and_device_digest(&row.description, &row.original)
-        .filter(|_| decision.rules.knows_media_facts())
+        && decision.rules.knows_media_facts()
         && RECORDINGS.read(&*decision.rows, &content)?.is_none()
     {
         RECORDINGS.write(decision.rows, &content, &item);

@@ -122,7 +122,8 @@ pub(super) fn check_may_open(
         return Ok(());
     }
     takeover::authorize_claimed_takeover(&*decision.rows, station, description)?;
-    let announced_bytes = command.size_bytes.filter(|_| decision.rules.checks_upload_size_against_quota()).unwrap_or(0);
+    let announced_bytes =
+        if decision.rules.checks_upload_size_against_quota() { command.size_bytes.unwrap_or(0) } else { 0 };
     quota::refuse_if_exceeded(
         &*decision.rows,
         (&station.id, description),

@@ -62,8 +62,10 @@ pub(crate) fn tie_under_camera_numbers(
     about: &Description,
     numbers: Vec<DeviceId>,
 ) -> Result<(), RowError> {
-    let mut numbers = numbers.into_iter().filter(|_| derived::film_named_by_companion(about).is_none());
-    numbers.try_for_each(|device| tie_namesakes(rows, id, &Description { device, ..about.clone() }))
+    if derived::film_named_by_companion(about).is_some() {
+        return Ok(());
+    }
+    numbers.into_iter().try_for_each(|device| tie_namesakes(rows, id, &Description { device, ..about.clone() }))
 }
 
 fn tie_namesakes(rows: &mut dyn Rows, id: ItemId, about: &Description) -> Result<(), RowError> {

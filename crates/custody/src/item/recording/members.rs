@@ -146,7 +146,9 @@ impl Walk {
                 let limit = if may_be_common { SAME_PARTS_MAX + 1 } else { limits::PAGE_ROWS_MAX };
                 let same = bytes::items_with_blake3_up_to_limit(rows, original.blake3, limit)?;
                 is_common = same.len() > SAME_PARTS_MAX;
-                open.extend(same.into_iter().filter(|_| !(may_be_common && is_common)));
+                if !(may_be_common && is_common) {
+                    open.extend(same);
+                }
             }
             self.found.0.insert(id, Member { kin, is_stored: counted.gone.is_none(), copy_of: first });
             self.wholes.extend(wholes);

@@ -41,14 +41,17 @@ pub(crate) fn give_moved_holds_to_agency(decision: &mut Decision<'_>) -> Result<
     let mut moved = Vec::new();
     for record in decision.records.iter().filter(|it| it.refused.is_none() && decision.rules.accumulates_protections())
     {
-        for id in record.items.iter().filter(|_| record.act == Act::RefilingApply) {
-            let Some(item) = ITEMS.read(rows, id)? else { continue };
-            let activities: BTreeSet<_> = shared::all_activities_of_item(rows, *id, &item)?;
-            let holds = holds_on_item_activity_or_case(rows, *id, &activities, [])?;
-            moved.extend(holds.into_iter().map(|hold| (hold, item.description.unit.clone())));
+        if record.act == Act::RefilingApply {
+            for id in &record.items {
+                let Some(item) = ITEMS.read(rows, id)? else { continue };
+                let activities: BTreeSet<_> = shared::all_activities_of_item(rows, *id, &item)?;
+                let holds = holds_on_item_activity_or_case(rows, *id, &activities, [])?;
+                moved.extend(holds.into_iter().map(|hold| (hold, item.description.unit.clone())));
+            }
         }
-        let case = record.fact_as_text(Fact::Case).filter(|_| record.act == Act::CaseAccept);
-        if let Some(id) = case.and_then(|id| id.parse::<CaseId>().ok()) {
+        if record.act == Act::CaseAccept
+            && let Some(id) = record.fact_as_text(Fact::Case).and_then(|id| id.parse::<CaseId>().ok())
+        {
             for hold in scan::values_under_prefix(&HOLDS_BY_CASE, rows, &id)? {
                 moved.push((read_indexed_hold(rows, &hold)?, case::read(rows, &id)?.unit));
             }

@@ -46,7 +46,9 @@ pub(crate) fn protection_in_recording(
                 .read(rows, part)?
                 .map(|part| derived::protection_source_item(rows, &part.description))
                 .transpose()?;
-            lowered = lowered.max(row.class.as_ref().filter(|_| original == Some(Some(*id))).map(|set| set.seq));
+            if original == Some(Some(*id)) {
+                lowered = lowered.max(row.class.as_ref().map(|set| set.seq));
+            }
         }
         let is_overruled = |set: &ConfidentialityRow| lowered > Some(set.seq);
         let reaches = |set: &ConfidentialityRow| source.kin != MemberRelation::Part || set.class == Class::StateSecret;

@@ -65,7 +65,7 @@ pub fn count_what_moves(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Res
         CaseState::Archived => Ok(()),
     })?;
     for_each_row(&REQUESTS, rows, |request| {
-        let first = request.items.first().filter(|_| request.state == RequestState::Pending);
+        let first = if request.state == RequestState::Pending { request.items.first() } else { None };
         match first.map(|item| unit_of(rows, *item)).transpose()?.flatten() {
             Some(unit) => count(&unit, None, |counts| &mut counts.requests),
             None => Ok(()),

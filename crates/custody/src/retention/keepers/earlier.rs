@@ -21,12 +21,11 @@ impl<R: Rows + ?Sized> ReasonsToKeep<'_, R> {
         }
         let mut kept =
             [self.terms_and_holds(id, item)?, waiting::quarantine_and_mark_reasons(self.rows, id, item)?].concat();
-        for asked in [id]
-            .into_iter()
-            .chain(paper::footage_of_paper(self.rows, id)?)
-            .filter(|_| self.rules.tracks_item_status_and_holder_copies())
-        {
-            kept.extend(waiting::request_and_list_reasons(self.rows, asked)?);
+        let footage = paper::footage_of_paper(self.rows, id)?;
+        if self.rules.tracks_item_status_and_holder_copies() {
+            for asked in [id].into_iter().chain(footage) {
+                kept.extend(waiting::request_and_list_reasons(self.rows, asked)?);
+            }
         }
         Ok(kept)
     }
@@ -86,7 +85,10 @@ impl<R: Rows + ?Sized> ReasonsToKeep<'_, R> {
         let mut activities = shared::all_activities_of_item(rows, id, item)?;
         activities.extend(paper::activities_of_paper(rows, id)?);
         let mut cases = case::all_bindings_of_item(rows, id)?;
-        cases.extend(self.imported_case_awaiting_binding(item)?.filter(|_| self.rules.protects_whole_recordings()));
+        let imported = self.imported_case_awaiting_binding(item)?;
+        if self.rules.protects_whole_recordings() {
+            cases.extend(imported);
+        }
         let mut kept = terms::item_terms(
             rows,
             (id, item),
@@ -105,12 +107,15 @@ impl<R: Rows + ?Sized> ReasonsToKeep<'_, R> {
                 .collect();
         let selecting = self.selector.matching_query_indexes(rows, (id, item), &activities)?;
         holds.extend(selecting.into_iter().map(|index| self.by_query[index].clone()));
-        for activity in activities.iter().filter(|_| self.rules.protects_whole_recordings()) {
-            let later =
-                cached_or_read(&self.of_activities, activity, || self.holds_and_triggers_via_joined_items(activity))?;
-            holds.extend(
-                later.iter().filter(|one| !matches!(one.by, ReasonToKeep::Recording(of, _) if of == id)).cloned(),
-            );
+        if self.rules.protects_whole_recordings() {
+            for activity in &activities {
+                let later = cached_or_read(&self.of_activities, activity, || {
+                    self.holds_and_triggers_via_joined_items(activity)
+                })?;
+                holds.extend(
+                    later.iter().filter(|one| !matches!(one.by, ReasonToKeep::Recording(of, _) if of == id)).cloned(),
+                );
+            }
         }
         holds.sort_by(|one, other| one.by.cmp(&other.by));
         holds.dedup();
