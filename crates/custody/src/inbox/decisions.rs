@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::{act::Act, inbox::Kind};
-use strongroom_types::{Role, Rule, SessionId, limits};
+use strongroom_types::{Role, Rule, SessionId, limits, states::MandateState};
 
 use crate::{
     base::{rules::Rules, step::Stop},
@@ -344,7 +344,7 @@ pub(super) fn add_mandate_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     desk.for_each_row(&MANDATES, &(), |desk, key, row| {
         for one in row.mandates {
             let Some(holder) = parse_name_key(key) else { continue };
-            if one.state_name(desk.now) != "unconfirmed" {
+            if one.state_at(desk.now) != MandateState::Unconfirmed {
                 continue;
             }
             let step = ConfirmMandate { holder, mandate: one.seq };

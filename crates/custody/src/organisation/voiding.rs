@@ -107,7 +107,7 @@ fn void_ended_corrections(decision: &mut Decision<'_>) -> Result<(), Stop> {
 fn void_ended_mandates(decision: &mut Decision<'_>) -> Result<(), Stop> {
     for holder in all_rows(&PRINCIPALS, &*decision.rows)? {
         for one in MANDATES.read(&*decision.rows, &holder.id)?.unwrap_or_default().mandates {
-            if !matches!(one.state_name(decision.wall), "revoked" | "over")
+            if !one.has_ended(decision.wall)
                 && let Some(ending) =
                     validity::why_decision_ended(&*decision.rows, Stage::Complete, one.signing_steps())?
             {

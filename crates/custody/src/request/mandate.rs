@@ -189,13 +189,22 @@ impl Mandate {
     /// Where it stands at `now`, as one word.
     #[must_use]
     pub fn state_name(&self, now: UnixMillis) -> &'static str {
+        self.state_at(now).name()
+    }
+
+    pub(crate) fn state_at(&self, now: UnixMillis) -> MandateState {
         match (&self.revoked, self.kind, &self.confirmed) {
-            (Some(_), ..) => MandateState::Revoked.name(),
-            _ if now >= self.until => MandateState::Over.name(),
-            (None, MandateKind::Appointment, None) => MandateState::Unconfirmed.name(),
-            _ if now < self.from => MandateState::ToCome.name(),
-            _ => MandateState::InForce.name(),
+            (Some(_), ..) => MandateState::Revoked,
+            _ if now >= self.until => MandateState::Over,
+            (None, MandateKind::Appointment, None) => MandateState::Unconfirmed,
+            _ if now < self.from => MandateState::ToCome,
+            _ => MandateState::InForce,
         }
+    }
+
+    /// Whether it is revoked or over at `now`.
+    pub(crate) fn has_ended(&self, now: UnixMillis) -> bool {
+        matches!(self.state_at(now), MandateState::Revoked | MandateState::Over)
     }
 
     /// The steps on whose keys it rests.
@@ -257,8 +266,8 @@ pub(crate) fn confirm(decision: &mut Decision<'_>, command: &ConfirmMandate) -> 
     let who = decision.authorize(Act::MandateConfirm)?;
     let (mut row, at) = find_row_and_index(decision.rows, &command.holder, command.mandate)?;
     let mandate = &mut row.mandates[at];
-    let state = mandate.state_name(decision.wall);
-    if state != "unconfirmed" {
+    let state = mandate.state_at(decision.wall);
+    if state != MandateState::Unconfirmed {
         refuse!(
             WrongState,
             Rule::C5,
@@ -282,8 +291,8 @@ pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokeMandate) -> Re
     check_required_field(msg!("the-reason"), &command.reason, Rule::G9)?;
     let (row, at) = find_row_and_index(decision.rows, &command.holder, command.mandate)?;
     let mandate = &row.mandates[at];
-    let state = mandate.state_name(decision.wall);
-    if matches!(state, "revoked" | "over") {
+    let state = mandate.state_at(decision.wall);
+    if mandate.has_ended(decision.wall) {
         refuse!(
             WrongState,
             Rule::C5,
@@ -316,7 +325,7 @@ pub(crate) fn revoke_and_record(
 /// Makes room in a person's row. Approvals outlast their mandate, so its confirmation is kept for [`mandate_steps_behind_approvals`].
 fn remove_ended_mandates(decision: &mut Decision<'_>, holder: &PrincipalId, row: &mut MandatesRow) {
     let now = decision.wall;
-    for ended in row.mandates.extract_if(.., |mandate| matches!(mandate.state_name(now), "over" | "revoked")) {
+    for ended in row.mandates.extract_if(.., |mandate| mandate.has_ended(now)) {
         if let Some(step) = ended.confirmed
             && decision.rules.ends_all_decisions_by_validity()
         {
@@ -360,7 +369,7 @@ pub(crate) fn mandates_ending_with_leaver(
         let row = MANDATES.read(rows, &holder.id)?.unwrap_or_default();
         let ends = |mandate: &Mandate| {
             let own = mandate.kind == MandateKind::Delegation && mandate.given_by == *person;
-            (holder.id == *person || own) && !matches!(mandate.state_name(now), "revoked" | "over")
+            (holder.id == *person || own) && !mandate.has_ended(now)
         };
         found.extend(row.mandates.into_iter().filter(ends).map(|mandate| (holder.id.clone(), mandate)));
     }
@@ -437,10 +446,10 @@ fn refuse_inapplicable(
     if mandate.kind == MandateKind::Delegation {
         request::require_different_person(&mandate.given_by, &request.row.requester, msg!("mandate-own-request"))?;
     }
-    let state = mandate.state_name(request.now);
-    if state != "in force" {
-        let dates =
-            msg!("mandate-not-in-force", state = Message::term(state), start = mandate.from, end = mandate.until);
+    let state = mandate.state_at(request.now);
+    if state != MandateState::InForce {
+        let state = Message::term(state.name());
+        let dates = msg!("mandate-not-in-force", state, start = mandate.from, end = mandate.until);
         return unfit(dates, in_person.clone());
     }
     let MandateScope { acts, unit, profile } = &mandate.scope;
@@ -631,9 +640,9 @@ fn find_row_and_index(
 }
 
 /// A mandate is a dated row with a scope, whatever the text that it is used under: that one says whether it counts.
-fn wrong_state_message(holder: &PrincipalId, mandate: &Mandate, state: &str) -> Message {
+fn wrong_state_message(holder: &PrincipalId, mandate: &Mandate, state: MandateState) -> Message {
     let kind = Message::term(mandate.kind.name());
-    let state = Message::term(state);
+    let state = Message::term(state.name());
     msg!("mandate-wrong-state", kind, mandate = mandate.seq, holder, state)
 }
 
