@@ -17,7 +17,8 @@ use strongroom_machine::{
 use strongroom_types::{ItemId, Message, RecordSeq, Refusal, limits, rows::Rows};
 
 use crate::{
-    layout::{self, Head, Names},
+    layout::{Head, Names},
+    part,
     stop::Stop,
     targets::{self, ArchiveReader},
 };
@@ -56,7 +57,7 @@ impl Drill<'_> {
         let mut found = Findings::default();
         let mut after = None::<Vec<u8>>;
         for part in self.head.parts() {
-            let read = layout::read_verified_part(self.target, part, |_| Ok(())).await;
+            let read = part::read_verified_part(self.target, part, |_| Ok(())).await;
             found.damaged_parts += u64::from(!permanent_error_as_false(read.map_err(Stop))?);
         }
         loop {

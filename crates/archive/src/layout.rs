@@ -31,20 +31,20 @@ use strongroom_types::{
 
 use crate::{
     history::{HeadName, HistoryId, Lineage, StatePosition},
+    part::{self, Pair, SPARE},
     targets::{ArchiveReader, Object, Target, wrong_state_refusal},
-    tree::{self, Pair, Tree},
+    tree::{self, Tree},
 };
+
+pub use crate::part::MetadataPart;
 
 /// In a folder that [`download_tables`] has filled, the file with [`Head::contents`]. Each table has its id as its name.
 pub const CONTENTS: &str = "contents";
 
-/// The suffix of a second copy's id.
-pub(crate) const SPARE: &str = "+spare";
 /// The largest head that a node writes or reads.
 pub(crate) const HEAD_BYTES_MAX: usize = 256 << 20;
 /// The largest head that a restore reads. Releases up to 0.2.0 wrote heads of any size.
 const RESTORED_HEAD_BYTES_MAX: usize = 2 << 30;
-const RANGE_BYTES: usize = 8 << 20;
 
 /// How a head and its new indexes are written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -146,21 +146,6 @@ impl Head {
         strongroom_ledger::tree::root_at_size(rows, self.records)
             .is_ok_and(|ours| self.root.as_ref().is_none_or(|root| *root == hex::encode(ours.as_bytes())))
     }
-}
-
-/// An object below `meta/`.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct MetadataPart {
-    /// Parts with the same id have the same content.
-    pub id: String,
-    /// The archive's count of metadata rewrites when this part was written.
-    pub rewrites: u64,
-    #[serde(flatten)]
-    pub object: Object,
-    pub size_bytes: u64,
-    /// The digest of the stored bytes.
-    pub blake3: String,
-    pub locked_until_unix_ms: i64,
 }
 
 /// Builds object names. Each holds the ids of the cluster and the archive, so that several archives can share a target.
@@ -292,7 +277,7 @@ pub async fn open_head(
     let Some(mut head) = open_without_lists(target, key, listed, RESTORED_HEAD_BYTES_MAX).await? else {
         return Ok(None);
     };
-    tree::load_parts_into_head(target, key, &mut head).await?;
+    load_parts_into_head(target, key, &mut head).await?;
     Ok(Some(head))
 }
 
@@ -328,25 +313,20 @@ pub(crate) async fn open_without_lists(
     }
 }
 
-pub(crate) fn damaged_refusal(name: &str) -> Refusal {
-    wrong_state_refusal(msg!("archive-object-damaged", object = name), msg!("hint-archive-older-head"))
-}
-
-/// Reads a part range by range, and returns whether it matches the digest in its head.
-pub(crate) async fn read_verified_part(
+/// Fills in the parts of a head. A list without a good copy costs only the parts below it.
+pub(crate) async fn load_parts_into_head(
     target: &dyn ArchiveReader,
-    part: &MetadataPart,
-    mut each: impl FnMut(BytesMut) -> Result<(), Refusal>,
-) -> Result<bool, Refusal> {
-    let mut hasher = blake3::Hasher::new();
-    while hasher.count() < part.size_bytes {
-        let size_bytes =
-            usize::try_from(part.size_bytes - hasher.count()).map_or(RANGE_BYTES, |left| left.min(RANGE_BYTES));
-        let Some(bytes) = target.read(&part.object, hasher.count(), size_bytes).await? else { return Ok(false) };
-        hasher.update(&bytes);
-        each(bytes)?;
-    }
-    Ok(hasher.finalize().to_hex().as_str() == part.blake3)
+    key: &BackupKey,
+    head: &mut Head,
+) -> Result<(), Refusal> {
+    let Some(Tree { rewrites, tables, indexes }) = head.tree.clone() else { return Ok(()) };
+    let tables = tree::read_lists_recursively(target, key, tables, rewrites).await?;
+    let indexes = tree::read_lists_recursively(target, key, indexes, rewrites).await?;
+    head.set_parts(tables.parts, indexes.parts);
+    head.lists = [tables.lists, indexes.lists].concat();
+    // A restore needs no index.
+    head.tables_unlisted = tables.failure;
+    Ok(())
 }
 
 /// Writes the tables of a head into a folder, as they are: encrypted. `progress` gets the size of each range. Fails if
@@ -365,12 +345,12 @@ pub async fn download_tables(
     };
     head.tables_unlisted.clone().map_or(Ok(()), Err)?;
     let spares: BTreeMap<_, _> = head.spares.iter().map(|spare| (spare.id.trim_end_matches(SPARE), spare)).collect();
-    let contents = hex::decode(&head.contents).map_err(|_| damaged_refusal(&head.name))?;
+    let contents = hex::decode(&head.contents).map_err(|_| part::damaged_refusal(&head.name))?;
     File::create_new(folder.join(CONTENTS))
         .and_then(|mut file| file.write_all(&contents).and_then(|()| file.sync_all()))
         .map_err(unwritten)?;
     for part in &head.tables {
-        let id = hex::decode(&part.id).map_err(|_| damaged_refusal(&head.name))?;
+        let id = hex::decode(&part.id).map_err(|_| part::damaged_refusal(&head.name))?;
         let mut file = File::create_new(folder.join(hex::encode(id))).map_err(unwritten)?;
         let mut outcome = Ok(false);
         for copy in std::iter::once(part).chain(spares.get(part.id.as_str()).copied()) {
@@ -380,13 +360,13 @@ pub async fn download_tables(
                 progress(bytes.len() as u64);
                 file.write_all(&bytes).map_err(unwritten)
             };
-            outcome = read_verified_part(target, copy, write).await;
+            outcome = part::read_verified_part(target, copy, write).await;
             if outcome == Ok(true) {
                 break;
             }
         }
         if !outcome? {
-            return Err(damaged_refusal(&part.object.name));
+            return Err(part::damaged_refusal(&part.object.name));
         }
         file.sync_all().map_err(unwritten)?;
     }

@@ -13,6 +13,7 @@ pub mod layout;
 mod locks;
 mod metadata;
 mod node;
+mod part;
 mod prune;
 mod recover;
 mod run;

@@ -22,13 +22,12 @@ use crate::{
     site::{DAY_MS, FAILURES_MAX, Job, Share, Site},
     stock::report_missing_pack,
     stop::Stop,
+    targets::AHEAD_MS_MAX,
 };
 
 /// How far ahead a pack is locked for an item whose retention has ended, and for one whose retention has no end.
 const AHEAD_MS: i64 = 30 * DAY_MS;
 const AHEAD_OPEN_MS: i64 = 2 * 365 * DAY_MS;
-/// Nobody can shorten a lock, so a mistaken extension must not cost a century of storage.
-pub(crate) const AHEAD_MS_MAX: i64 = 10 * 365 * DAY_MS;
 /// The longest pause between two pages.
 const PAUSE_MS_MAX: i64 = 10_000;
 

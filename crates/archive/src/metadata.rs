@@ -30,13 +30,14 @@ use tokio::{sync::mpsc, time::Instant};
 use crate::{
     history::{HistoryId, Lineage, StatePosition},
     index,
-    layout::{self, Format, HEAD_BYTES_MAX, Head, MetadataPart, SPARE},
+    layout::{self, Format, HEAD_BYTES_MAX, Head},
+    part::{MetadataPart, Pair, SPARE},
     prune::Pruner,
     site::{Damage, IDLE, Job, Share, Site},
     stock,
     stop::Stop,
     targets::{self, Object, wrong_state_refusal},
-    tree::{self, Pair, Tree},
+    tree::{self, Tree},
     voter::EncryptedMetadata,
 };
 
@@ -518,7 +519,7 @@ impl Round<'_> {
 /// [`read_newest_head`], with all that its lists name.
 pub(crate) async fn read_newest_full_head(site: &Site) -> Result<Option<Head>, Stop> {
     let Some(mut head) = read_newest_head(site).await? else { return Ok(None) };
-    tree::load_parts_into_head(&*site.target, &site.host.voter.backup_key()?, &mut head).await?;
+    layout::load_parts_into_head(&*site.target, &site.host.voter.backup_key()?, &mut head).await?;
     Ok(Some(head))
 }
 

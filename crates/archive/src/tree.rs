@@ -17,7 +17,7 @@ use strongroom_machine::error::internal_refusal;
 use strongroom_types::Refusal;
 
 use crate::{
-    layout::{self, Head, MetadataPart, SPARE},
+    part::{self, MetadataPart, Pair, SPARE},
     stop::Stop,
     targets::{self, ArchiveReader, Object},
 };
@@ -63,9 +63,6 @@ enum List {
     Lists(Vec<Entry>),
 }
 
-/// A part and its spare.
-pub(crate) type Pair = [MetadataPart; 2];
-
 #[async_trait]
 pub(crate) trait Store: Send {
     /// Returns both copies of the list with this text, and writes those that the archive lacks.
@@ -96,31 +93,15 @@ pub(crate) async fn write_lists(
     Ok(level)
 }
 
-/// Fills in the parts of a head. A list without a good copy costs only the parts below it.
-pub(crate) async fn load_parts_into_head(
-    target: &dyn ArchiveReader,
-    key: &BackupKey,
-    head: &mut Head,
-) -> Result<(), Refusal> {
-    let Some(Tree { rewrites, tables, indexes }) = head.tree.clone() else { return Ok(()) };
-    let tables = read_lists_recursively(target, key, tables, rewrites).await?;
-    let indexes = read_lists_recursively(target, key, indexes, rewrites).await?;
-    head.set_parts(tables.parts, indexes.parts);
-    head.lists = [tables.lists, indexes.lists].concat();
-    // A restore needs no index.
-    head.tables_unlisted = tables.failure;
-    Ok(())
-}
-
 #[derive(Default)]
-struct Walked {
-    parts: Vec<Pair>,
+pub(crate) struct Walked {
+    pub(crate) parts: Vec<Pair>,
     /// Those that could not be read too, so that a read-back finds them damaged.
-    lists: Vec<MetadataPart>,
-    failure: Option<Refusal>,
+    pub(crate) lists: Vec<MetadataPart>,
+    pub(crate) failure: Option<Refusal>,
 }
 
-async fn read_lists_recursively(
+pub(crate) async fn read_lists_recursively(
     target: &dyn ArchiveReader,
     key: &BackupKey,
     mut level: Vec<Entry>,
@@ -133,7 +114,7 @@ async fn read_lists_recursively(
             let pair = entry.into_pair(rewrites, until);
             match read_list(target, key, &pair).await {
                 Err(refusal)
-                    if refusal != layout::damaged_refusal(&pair[0].object.name)
+                    if refusal != part::damaged_refusal(&pair[0].object.name)
                         && !targets::is_permanent_error(&refusal) =>
                 {
                     Err(refusal)
@@ -157,14 +138,14 @@ async fn read_lists_recursively(
 }
 
 async fn read_list(target: &dyn ArchiveReader, key: &BackupKey, pair: &Pair) -> Result<List, Refusal> {
-    let mut failure = layout::damaged_refusal(&pair[0].object.name);
+    let mut failure = part::damaged_refusal(&pair[0].object.name);
     for copy in pair {
         let mut bytes = Vec::new();
         let keep = |range: bytes::BytesMut| {
             bytes.extend_from_slice(&range);
             Ok(())
         };
-        match layout::read_verified_part(target, copy, keep).await {
+        match part::read_verified_part(target, copy, keep).await {
             Ok(true) => {
                 return serde_json::from_slice(key.decrypt_in_place(&mut bytes).ok_or(failure)?)
                     .map_err(internal_refusal);

@@ -23,7 +23,7 @@ use strongroom_types::{Reason, UnixMillis, rows::Key};
 use tokio::time::Instant;
 
 use crate::{
-    layout, metadata,
+    layout, metadata, part,
     site::{DAY_MS, Damage, FAILURES_MAX, IDLE, Job, Share, Site},
     stop::Stop,
     targets,
@@ -297,7 +297,7 @@ async fn verify_metadata(site: &Site) -> Result<u64, Stop> {
     for part in read_newest_parts(site).await?.unwrap_or_default() {
         let began = Instant::now();
         let size_bytes = usize::try_from(part.size_bytes).unwrap_or_default();
-        let read = || async { Ok(layout::read_verified_part(&*site.target, &part, |_| Ok(())).await?) };
+        let read = || async { Ok(part::read_verified_part(&*site.target, &part, |_| Ok(())).await?) };
         if !verify_with_one_retry(site, read).await? {
             objects.insert(part.object.clone());
             bad.push(part);

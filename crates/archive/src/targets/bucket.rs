@@ -4,6 +4,8 @@
 //! So neither a later version nor a delete marker hides it. The bucket checks each part against its MD5, the one
 //! checksum that every S3 implementation supports.
 
+mod elements;
+mod object_lock;
 mod probe;
 mod request;
 
@@ -12,11 +14,15 @@ use std::{collections::VecDeque, fmt::Write as _, sync::Arc};
 use async_trait::async_trait;
 use bytes::{Bytes, BytesMut};
 use rusty_s3::Method;
-use serde::Deserialize;
 use strongroom_types::{ArchiveSettings, Clock, Refusal, UnixMillis, limits, msg};
 use tokio::task::JoinHandle;
 
-use super::{ArchiveReader, LISTED_MAX, Object, Target, Upload, listing_too_long_refusal, wrong_state_refusal};
+use super::{
+    interface::{ArchiveReader, LISTED_MAX, Object, Target, Upload},
+    refusals::{listing_too_long_refusal, wrong_state_refusal},
+};
+use elements::Listed;
+use object_lock::{MODE, UNTIL, VERSION, fetch_size_and_lock, parse_size_and_lock};
 use request::{Answer, Endpoint, Request, unexpected_answer_refusal};
 
 /// S3 requires at least 5 MiB in every part but the last.
@@ -26,10 +32,6 @@ const PARTS_AT_ONCE: usize = 2;
 pub(crate) const BUFFERED_BYTES_MAX: usize = (PARTS_AT_ONCE + 1) * (PART_BYTES_MIN + limits::CHUNK_BYTES);
 /// The most versions of one name that are listed.
 const VERSIONS_MAX: usize = 10_000;
-
-const MODE: &str = "x-amz-object-lock-mode";
-const UNTIL: &str = "x-amz-object-lock-retain-until-date";
-const VERSION: &str = "x-amz-version-id";
 
 pub(super) struct Bucket(Arc<Endpoint>);
 
@@ -43,30 +45,6 @@ struct Sending {
     id: Option<String>,
     running: VecDeque<JoinHandle<Result<String, Refusal>>>,
     tags: Vec<String>,
-}
-
-/// The XML elements that are read from any response.
-#[derive(Default, Deserialize)]
-#[serde(rename_all = "PascalCase", default)]
-struct Elements {
-    code: String,
-    message: String,
-    object_lock_enabled: String,
-    upload_id: String,
-    is_truncated: bool,
-    next_key_marker: String,
-    next_version_id_marker: String,
-    version: Vec<Listed>,
-    contents: Vec<Listed>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "PascalCase")]
-struct Listed {
-    key: String,
-    #[serde(default)]
-    version_id: String,
-    size: u64,
 }
 
 impl Bucket {
@@ -198,7 +176,7 @@ impl Target for Bucket {
     }
 
     async fn probe(&self, random: &str) -> Result<(), Refusal> {
-        probe::run(self, random).await
+        probe::run(self, &self.0, random).await
     }
 
     async fn has_any(&self, prefix: &str) -> Result<bool, Refusal> {
@@ -392,31 +370,6 @@ impl Drop for Sending {
             runtime.spawn(async move { endpoint.send_with_retries(abort).await.map(drop) });
         }
     }
-}
-
-/// The size and lock expiry of exactly this version. None if it is missing.
-async fn fetch_size_and_lock(endpoint: &Endpoint, object: &Object) -> Result<Option<(u64, UnixMillis)>, Refusal> {
-    let answer = endpoint.send_with_retries(Request::for_object(Method::Head, object)).await?;
-    (!answer.is_missing()).then(|| parse_size_and_lock(endpoint, answer)).transpose()
-}
-
-/// The size of an object, and the end of its compliance lock or of the bucket's retention.
-fn parse_size_and_lock(endpoint: &Endpoint, answer: Answer) -> Result<(u64, UnixMillis), Refusal> {
-    let answer = answer.require_success()?;
-    let until_ms = match endpoint.retention_ms() {
-        Some(kept_ms) => {
-            answer.parse_time_header("last-modified").ok_or_else(unexpected_answer_refusal)?.as_millisecond() + kept_ms
-        }
-        None => match answer.header(UNTIL) {
-            Some(until) if answer.header(MODE).as_deref() == Some("COMPLIANCE") => {
-                until.parse().map_or(0, jiff::Timestamp::as_millisecond)
-            }
-            _ => 0,
-        },
-    };
-    let size_bytes =
-        answer.header("content-length").and_then(|size| size.parse().ok()).ok_or_else(unexpected_answer_refusal)?;
-    Ok((size_bytes, UnixMillis(until_ms)))
 }
 
 /// Formats a time as the next whole second.

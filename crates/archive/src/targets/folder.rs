@@ -21,9 +21,9 @@ use tokio::{
 };
 
 use super::{
-    ArchiveReader, LISTED_MAX, Object, SILENCE_MAX, Target, Upload, listing_too_long_refusal, probe_step_error_mapper,
+    interface::{AHEAD_MS_MAX, ArchiveReader, LISTED_MAX, Object, SILENCE_MAX, Target, Upload},
+    refusals::{listing_too_long_refusal, probe_step_error_mapper, wrong_state_refusal},
     silence::{Progress, Watch, with_stall_timeout},
-    wrong_state_refusal,
 };
 
 /// A hung share blocks its threads, and must not use up those that the node's own disks need.
@@ -178,7 +178,7 @@ impl Target for Folder {
     async fn probe(&self, random: &str) -> Result<(), Refusal> {
         // A file system may keep tomorrow's time and not that of a long retention.
         let name = format!("probes/{random}");
-        let until = self.clock.wall().plus_ms(crate::locks::AHEAD_MS_MAX);
+        let until = self.clock.wall().plus_ms(AHEAD_MS_MAX);
         let written = self
             .put(&name, Bytes::from_static(b"probe"), until)
             .await

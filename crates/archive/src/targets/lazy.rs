@@ -8,7 +8,7 @@ use bytes::{Bytes, BytesMut};
 use strongroom_types::{ArchiveSettings, Refusal, UnixMillis};
 use tokio::sync::OnceCell;
 
-use super::{ArchiveReader, Object, Target, Upload};
+use super::interface::{ArchiveReader, Object, Target, Upload};
 use crate::node::ArchivingNode;
 
 pub(crate) struct LazyTarget {

@@ -5,18 +5,20 @@ use rusty_s3::Method;
 use strongroom_types::{Refusal, msg};
 
 use super::{
-    Bucket, MODE, VERSION, fetch_size_and_lock,
-    request::{Answer, Request, SKEW_SECONDS_MAX, unexpected_answer_refusal},
+    object_lock::{MODE, VERSION, fetch_size_and_lock},
+    request::{Answer, Endpoint, Request, SKEW_SECONDS_MAX, unexpected_answer_refusal},
 };
-use crate::targets::{ArchiveReader as _, Object, Target as _, probe_step_error_mapper, wrong_state_refusal};
+use crate::targets::{
+    interface::{Object, Target},
+    refusals::{probe_step_error_mapper, wrong_state_refusal},
+};
 
 const CONTENT: &[u8] = b"probe";
 /// A lock has to be in the future by the bucket's clock too.
 const LOCK_MS: i64 = 2000 * SKEW_SECONDS_MAX.cast_signed();
 
 /// Leaves one locked object of five bytes behind.
-pub(super) async fn run(bucket: &Bucket, random: &str) -> Result<(), Refusal> {
-    let endpoint = &bucket.0;
+pub(super) async fn run(bucket: &impl Target, endpoint: &Endpoint, random: &str) -> Result<(), Refusal> {
     let name = format!("probes/{random}");
     let until = endpoint.clock.wall().plus_ms(LOCK_MS);
     let locked = bucket

@@ -16,11 +16,11 @@ use strongroom_net::web;
 use strongroom_types::{ArchiveSettings, Clock, Message, Refusal, msg};
 use zeroize::Zeroizing;
 
-use super::Elements;
+use super::elements::Elements;
 use crate::targets::{
-    Object, SILENCE_MAX, cold_storage_refusal,
+    interface::{Object, SILENCE_MAX},
+    refusals::{cold_storage_refusal, wrong_state_refusal},
     silence::{Progress, with_stall_timeout},
-    wrong_state_refusal,
 };
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
