@@ -22,7 +22,6 @@ use strongroom_custody::{
     ingest::upload::{self, OpenUpload, Seal},
     item::{
         Description, ITEMS,
-        manifest::{ChunkEntry, ManifestRun},
         tombstone::{Tombstone, read_tombstone},
     },
 };
@@ -39,9 +38,9 @@ use tokio::time::Instant;
 
 use crate::{
     catalog::{CallerCommand, Snapshot, unexpected_answer_refusal},
+    chunk_id::ChunkId,
     loss,
     permits::Caller,
-    place::{ChunkId, Placed},
     system::Engine,
 };
 
@@ -259,22 +258,6 @@ impl Done {
         };
         let position = ChunkPosition { item: at.item, upload_epoch: at.epoch, index: plain.index };
         Self { sealed: seal::encrypt_chunk(key, position, plain.bytes), value }
-    }
-}
-
-pub(crate) fn single_chunk_run(
-    epoch: UploadEpoch,
-    first: ChunkIndex,
-    entry: ChunkEntry,
-    placed: &Placed,
-) -> ManifestRun {
-    ManifestRun {
-        first,
-        epoch,
-        volume: placed.volume,
-        placement_epoch: placed.placement_epoch,
-        chunks: vec![entry],
-        absent: placed.shards.absent_shards(first),
     }
 }
 

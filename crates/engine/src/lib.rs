@@ -12,6 +12,7 @@ mod bag_records;
 pub mod cache;
 pub mod catalog;
 mod chunk_address;
+mod chunk_id;
 pub mod disposal;
 pub mod draw;
 mod erased;

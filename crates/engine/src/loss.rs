@@ -32,12 +32,12 @@ use tracing::{info, warn};
 
 use crate::{
     bad_shards::BadShard,
+    chunk_id::ChunkId,
     erased,
     gather::{self, Lack},
-    ingest::single_chunk_run,
     last_source::Source,
     loss_checks::Check,
-    place::ChunkId,
+    place,
     read::Original,
     system::{Engine, run_blocking_if_large},
 };
@@ -374,7 +374,7 @@ impl Engine {
                 }
                 let _permit = self.chunks.acquire(None).await;
                 let placed = self.place_chunk(ChunkId { item, epoch, index }, &sealed).await?;
-                runs.push(single_chunk_run(epoch, index, chunk.entry, &placed));
+                runs.push(place::single_chunk_run(epoch, index, chunk.entry, &placed));
                 bytes += chunk.plain_bytes as u64;
             }
             if runs.is_empty() {

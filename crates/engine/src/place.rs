@@ -5,37 +5,19 @@
 use std::{sync::Arc, time::Duration};
 
 use strongroom_codec::seal::SealedChunk;
+use strongroom_custody::item::manifest::{ChunkEntry, ManifestRun};
 use strongroom_topology::{self as topology, Slot, VolumeRow, read};
 use strongroom_types::{
-    ChunkIndex, ItemId, Message, PlacementEpoch, Reason, Refusal, Rule, UploadEpoch, VolumeId, msg,
+    ChunkIndex, Message, PlacementEpoch, Reason, Refusal, Rule, UploadEpoch, VolumeId, msg,
     rows::{RowError, Rows},
 };
 
-use crate::{cache::OpenVolume, puts::DurableShards, system::Engine};
+use crate::{cache::OpenVolume, chunk_id::ChunkId, puts::DurableShards, system::Engine};
 
 /// Volumes that are tried for one chunk before the upload is told to retry.
 const ATTEMPTS_MAX: u64 = 8;
 /// Pause between two attempts that found no volume: a peer may be restarting.
 const ATTEMPT_PAUSE: Duration = Duration::from_millis(400);
-
-/// Consecutive chunks (1 GiB) that go to the same volume. Losing any of an item's volumes damages the item, so an item
-/// should use few volumes.
-const CHUNKS_PER_VOLUME: u64 = 256;
-
-/// Identifies a chunk of an upload stream.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct ChunkId {
-    pub(crate) item: ItemId,
-    pub(crate) epoch: UploadEpoch,
-    pub(crate) index: ChunkIndex,
-}
-
-impl ChunkId {
-    /// A number that selects one of the open volumes. The item's id spreads different uploads over the volumes.
-    pub(crate) fn volume_selector(self) -> u64 {
-        (self.index.0 / CHUNKS_PER_VOLUME).wrapping_add(u64::from(self.item.as_bytes()[15]))
-    }
-}
 
 /// Where a chunk is durable.
 #[derive(Clone, Debug)]
@@ -47,6 +29,22 @@ pub(crate) struct Placed {
     pub(crate) has_slow_node: bool,
     /// How long the chunk's shards were moving to other nodes, or waiting for the network.
     pub(crate) on_line: Duration,
+}
+
+pub(crate) fn single_chunk_run(
+    epoch: UploadEpoch,
+    first: ChunkIndex,
+    entry: ChunkEntry,
+    placed: &Placed,
+) -> ManifestRun {
+    ManifestRun {
+        first,
+        epoch,
+        volume: placed.volume,
+        placement_epoch: placed.placement_epoch,
+        chunks: vec![entry],
+        absent: placed.shards.absent_shards(first),
+    }
 }
 
 impl Engine {

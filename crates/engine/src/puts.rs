@@ -38,7 +38,7 @@ use tracing::warn;
 
 use crate::{
     cache::OpenVolume,
-    place::ChunkId,
+    chunk_id::ChunkId,
     system::{Engine, run_blocking_if_large},
 };
 

@@ -34,8 +34,8 @@ use tokio::time::Instant;
 
 use crate::{
     Engine,
-    ingest::single_chunk_run,
-    place::ChunkId,
+    chunk_id::ChunkId,
+    place,
     repair::{ForegroundLoad, pause_if_busy},
 };
 
@@ -185,7 +185,7 @@ impl Engine {
         let placed = engine.place_in_volume(&[(id, sealed.clone())], &volume, false).await?;
         drop(sealed);
         pause_if_busy(worker.is_busy, began).await;
-        Ok(Some(single_chunk_run(id.epoch, id.index, chunk.entry, &placed)))
+        Ok(Some(place::single_chunk_run(id.epoch, id.index, chunk.entry, &placed)))
     }
 
     async fn has_large_chunk(&self, volume: &VolumeRow) -> Result<bool, Refusal> {

@@ -37,14 +37,12 @@ use strongroom_types::{
     rows::Rows,
 };
 
-use super::{
-    AnnouncedDigests, OfferedOriginal, SealedItem, client_key_of, sealed_item_from_answer, single_chunk_run,
-    unsealed::Writing,
-};
+use super::{AnnouncedDigests, OfferedOriginal, SealedItem, client_key_of, sealed_item_from_answer, unsealed::Writing};
 use crate::{
     catalog::CallerCommand,
+    chunk_id::ChunkId,
     loss_checks::ItemCheckResult,
-    place::ChunkId,
+    place,
     read_cache::ReadCache,
     system::{Engine, run_blocking_if_large},
 };
@@ -301,7 +299,7 @@ impl Engine {
         let named = drafts.into_iter().zip(chunks).map(|(mut draft, chunk)| {
             if let Some(((id, sealed), value)) = chunk.zip(draft.bytes.value) {
                 let placed = if is_whole(&sealed) { &whole } else { &coded }.clone().expect("its kind was placed")?;
-                draft.seal.step.runs.push(single_chunk_run(
+                draft.seal.step.runs.push(place::single_chunk_run(
                     id.epoch,
                     id.index,
                     ChunkEntry { name: sealed.name, value },

@@ -38,13 +38,11 @@ use tokio::{
     time::Instant,
 };
 
-use super::{
-    AnnouncedDigests, Done, SealedItem, Stage, StreamId, build_seal_command, client_key_of, facts, single_chunk_run,
-};
+use super::{AnnouncedDigests, Done, SealedItem, Stage, StreamId, build_seal_command, client_key_of, facts};
 use crate::{
     catalog::{CallerCommand, unexpected_answer_refusal},
     permits::Caller,
-    place::Placed,
+    place::{self, Placed},
     system::{Engine, run_blocking_if_large},
     turns::Turn,
 };
@@ -503,7 +501,7 @@ fn group_into_manifest_runs(epoch: UploadEpoch, chunks: &[DurableChunk], is_only
                 run.chunks.push(entry);
                 run.absent.extend(placed.shards.absent_shards(*index));
             }
-            Some(_) | None => runs.push(single_chunk_run(epoch, *index, entry, placed)),
+            Some(_) | None => runs.push(place::single_chunk_run(epoch, *index, entry, placed)),
         }
     }
     runs
