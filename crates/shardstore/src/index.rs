@@ -33,6 +33,7 @@
 //!
 //! `o` rows are copies that no read uses: a torn record, or a bad one that a repair replaced. Erase punches them too.
 
+mod error;
 mod fences;
 mod rows;
 mod survey;
@@ -56,52 +57,18 @@ use crate::{
     layout::{self},
 };
 use rows::{
-    copy_key, covering_scope_keys, decode_copy_row, decode_erased_scope_row, decode_location, decode_shard_row,
-    decode_slot_key, decode_totals, encode_erased_scope_value, encode_length_and_checksum, encode_location,
-    encode_totals, erased_scope_key, segment_key, shard_key, slot_key,
+    BY_SLOT, COPY, DONE, ERASED, META, PENDING, SEGMENT, SHARD, TOTALS, copy_key, covering_scope_keys, decode_copy_row,
+    decode_erased_scope_row, decode_location, decode_shard_row, decode_slot_key, decode_totals,
+    encode_erased_scope_value, encode_length_and_checksum, encode_location, encode_totals, erased_scope_key,
+    segment_key, shard_key, slot_key,
 };
 
-const META: u8 = b'm';
-const TOTALS: u8 = b't';
-const SEGMENT: u8 = b'g';
-const SHARD: u8 = b's';
-const BY_SLOT: u8 = b'v';
-const COPY: u8 = b'o';
-const ERASED: u8 = b'e';
-const TRACE: u8 = b'h';
-const SURVEYED_TRACE: u8 = b'p';
-const SURVEY: u8 = b'u';
-const FENCE: u8 = b'f';
-const MARK: u8 = b'c';
-const AGE: u8 = b'a';
-const PENDING: u8 = 0;
-const DONE: u8 = 1;
+pub(crate) use error::IndexError;
+pub(crate) use rows::{Location, Row, Totals};
+
 const FORMAT_VERSION: u32 = 1;
 /// RocksDB's text for `ENOSPC`: its interface gives no error number.
 const NO_SPACE: &str = "No space left on device";
-
-/// Key and value as RocksDB gives them.
-pub(crate) type Row = (Box<[u8]>, Box<[u8]>);
-
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum IndexError {
-    #[error("could not {what} the index: {why}")]
-    Store { what: &'static str, why: String },
-    /// Nothing was written. The write can be retried when there is space.
-    #[error("could not write the index for want of space: {why}")]
-    NoSpace { why: String },
-    #[error("an index row of kind {kind:?} does not decode")]
-    Row { kind: char },
-}
-
-/// A record's position, with its payload's length and checksum.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Location {
-    pub(crate) segment: u64,
-    pub(crate) offset: u64,
-    pub(crate) payload_bytes: u32,
-    pub(crate) payload_crc32c: u32,
-}
 
 /// How far a segment is indexed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -126,13 +93,6 @@ struct IndexMeta {
     /// False while the index is being built.
     #[n(2)]
     complete: bool,
-}
-
-/// Shards in the index.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Totals {
-    pub(crate) shards: u64,
-    pub(crate) payload_bytes: u64,
 }
 
 /// Rows that change together.

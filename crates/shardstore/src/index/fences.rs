@@ -4,9 +4,10 @@ use rocksdb::WriteBatch;
 use strongroom_types::RecordSeq;
 
 use super::{
-    FENCE, Index, IndexError, MARK, decode_cbor_row, encode_cbor,
+    Index, IndexError, decode_cbor_row, encode_cbor,
     rows::{
-        covering_scope_keys, decode_erased_scope_row, encode_erased_scope_value, erased_scope_key, replace_key_kind,
+        DONE, FENCE, MARK, covering_scope_keys, decode_erased_scope_row, encode_erased_scope_value, erased_scope_key,
+        replace_key_kind,
     },
 };
 use crate::{EraseScope, LastEraseOrder, ShardAddress};
@@ -19,7 +20,7 @@ impl Index {
     pub(crate) fn add_fences(&self, order: RecordSeq, scopes: &[EraseScope]) -> Result<(), IndexError> {
         let mut batch = WriteBatch::default();
         for scope in scopes.iter().filter(|scope| !matches!(scope, EraseScope::Slot { .. })) {
-            let value = [&order.0.to_be_bytes()[..], &encode_erased_scope_value(scope, super::DONE)].concat();
+            let value = [&order.0.to_be_bytes()[..], &encode_erased_scope_value(scope, DONE)].concat();
             batch.put(replace_key_kind(FENCE, erased_scope_key(scope)), value);
         }
         self.write_batch(batch)

@@ -2,11 +2,46 @@
 
 use strongroom_types::{ChunkIndex, ItemId, PlacementEpoch, ShardIndex, UploadEpoch, VolumeId};
 
-use super::{BY_SLOT, COPY, DONE, ERASED, IndexError, Location, PENDING, Row, SEGMENT, SHARD, Totals};
+use super::error::IndexError;
 use crate::{
     EraseScope, ShardAddress,
     layout::{self, ADDRESS_BYTES, take_bytes},
 };
+
+pub(super) const META: u8 = b'm';
+pub(super) const TOTALS: u8 = b't';
+pub(super) const SEGMENT: u8 = b'g';
+pub(super) const SHARD: u8 = b's';
+pub(super) const BY_SLOT: u8 = b'v';
+pub(super) const COPY: u8 = b'o';
+pub(super) const ERASED: u8 = b'e';
+pub(super) const TRACE: u8 = b'h';
+pub(super) const SURVEYED_TRACE: u8 = b'p';
+pub(super) const SURVEY: u8 = b'u';
+pub(super) const FENCE: u8 = b'f';
+pub(super) const MARK: u8 = b'c';
+pub(super) const AGE: u8 = b'a';
+pub(super) const PENDING: u8 = 0;
+pub(super) const DONE: u8 = 1;
+
+/// Key and value as RocksDB gives them.
+pub(crate) type Row = (Box<[u8]>, Box<[u8]>);
+
+/// A record's position, with its payload's length and checksum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Location {
+    pub(crate) segment: u64,
+    pub(crate) offset: u64,
+    pub(crate) payload_bytes: u32,
+    pub(crate) payload_crc32c: u32,
+}
+
+/// Shards in the index.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Totals {
+    pub(crate) shards: u64,
+    pub(crate) payload_bytes: u64,
+}
 
 /// The same key in another kind of row.
 pub(super) fn replace_key_kind(kind: u8, mut key: Vec<u8>) -> Vec<u8> {

@@ -11,8 +11,11 @@ use std::{
 use rocksdb::WriteBatch;
 
 use super::{
-    Change, ERASED, Index, IndexError, SURVEY, SURVEYED_TRACE, decode_cbor_row, encode_cbor,
-    rows::{covering_scope_keys, decode_erased_scope_row, erased_scope_key, replace_key_kind},
+    Change, Index, IndexError, decode_cbor_row, encode_cbor,
+    rows::{
+        ERASED, SURVEY, SURVEYED_TRACE, covering_scope_keys, decode_erased_scope_row, erased_scope_key,
+        replace_key_kind,
+    },
     traces::Trace,
 };
 
@@ -94,7 +97,7 @@ impl Index {
     #[cfg(test)]
     pub(crate) fn drop_traces(&self, scopes: &[crate::EraseScope]) -> Result<(), IndexError> {
         let mut batch = WriteBatch::default();
-        scopes.iter().for_each(|scope| batch.delete(replace_key_kind(super::TRACE, erased_scope_key(scope))));
+        scopes.iter().for_each(|scope| batch.delete(replace_key_kind(super::rows::TRACE, erased_scope_key(scope))));
         self.write_batch(batch)
     }
 }

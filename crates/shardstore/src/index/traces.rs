@@ -9,9 +9,11 @@ use rocksdb::WriteBatch;
 use strongroom_types::UnixMillis;
 
 use super::{
-    AGE, COPY, Change, DONE, Index, IndexError, SHARD, SURVEYED_TRACE, TRACE, decode_cbor_row, encode_cbor,
-    is_wider_scope,
-    rows::{decode_copy_row, decode_shard_row, erased_scope_key, replace_key_kind, segment_key},
+    Change, Index, IndexError, decode_cbor_row, encode_cbor, is_wider_scope,
+    rows::{
+        AGE, COPY, DONE, SHARD, SURVEYED_TRACE, TRACE, decode_copy_row, decode_shard_row, erased_scope_key,
+        replace_key_kind, segment_key,
+    },
 };
 use crate::EraseScope;
 
