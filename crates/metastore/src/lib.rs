@@ -44,6 +44,7 @@ mod proposer;
 mod purges;
 mod raft;
 mod reader;
+mod recent_digests;
 mod reception;
 mod rocks;
 pub mod signers;

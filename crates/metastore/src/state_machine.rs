@@ -27,12 +27,13 @@ use tokio::sync::watch;
 
 use crate::{
     applier::{Applier, EntryPosition, Members},
-    digest::{RecentDigests, StateDigest},
+    digest::StateDigest,
     durable,
     live::{Applied, Change, Live, StateView},
     raft::{
         Entry, LogId, Opaque, Outcomes, Payload, SnapshotData, SnapshotMeta, StorageError, StoredMembership, TypeConfig,
     },
+    recent_digests::RecentDigests,
     signing::{Collected, Signing},
     snapshot::{SnapshotFolder, Snapshots},
     store_error::{StoreError, run_blocking, snapshot_write_error, state_write_error},
