@@ -11,18 +11,14 @@ use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use strongroom_types::{Message, NodeId, ToMessage};
-use tokio::net::TcpStream;
-use tokio::time::Instant;
-use tokio_rustls::{TlsConnector, client::TlsStream};
+use tokio_rustls::TlsConnector;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
 
+use crate::connector::Connector;
 use crate::pki::peer_dns_name;
 use crate::shard_link::ShardLinks;
-use crate::socket::Socket;
-use crate::tuning::{
-    ALPN_PACED, ALPN_SHARDS, NetTuning, SEND_BYTES_MAX, UNACKNOWLEDGED_MAX, tune_endpoint, tune_socket,
-};
+use crate::tuning::{ALPN_PACED, ALPN_SHARDS, NetTuning, tune_endpoint};
 
 /// An address or name that cannot be called.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
@@ -144,14 +140,9 @@ impl Channels {
 
     fn build_connector(&self, address: &str, name: &str, tls: &TlsConnector) -> Result<Connector, AddressError> {
         split_host_and_port(address)?;
-        Ok(Connector {
-            address: address.to_owned(),
-            name: ServerName::try_from(name.to_owned())
-                .map_err(|_| AddressError::NotAName { name: name.to_owned() })?,
-            tls: tls.clone(),
-            tuning: self.inner.tuning,
-            failed: Mutex::new(None),
-        })
+        let name =
+            ServerName::try_from(name.to_owned()).map_err(|_| AddressError::NotAName { name: name.to_owned() })?;
+        Ok(Connector::new(address.to_owned(), name, tls.clone(), self.inner.tuning))
     }
 }
 
@@ -180,60 +171,6 @@ pub fn tls_error_text(status: &Status) -> Option<String> {
         cause = error.source();
     }
     None
-}
-
-/// A connection that this process has made.
-pub(crate) type PeerStream = TlsStream<Socket>;
-
-/// Makes connections to one address, whose certificate must carry one name.
-pub(crate) struct Connector {
-    address: String,
-    name: ServerName<'static>,
-    tls: TlsConnector,
-    tuning: NetTuning,
-    failed: Mutex<Option<Failure>>,
-}
-
-struct Failure {
-    at: Instant,
-    kind: io::ErrorKind,
-    text: String,
-}
-
-impl Connector {
-    /// A new connection, within the time that the tuning allows; at once the last failure where that was a moment ago.
-    pub(crate) async fn connect(&self) -> io::Result<PeerStream> {
-        if let Some(error) = self.recent_failure() {
-            return Err(error);
-        }
-        let outcome = match tokio::time::timeout(self.tuning.connect_timeout, self.try_connect()).await {
-            Ok(outcome) => outcome,
-            Err(_) => Err(io::Error::new(
-                io::ErrorKind::TimedOut,
-                format!("{} did not answer within {:?}", self.address, self.tuning.connect_timeout),
-            )),
-        };
-        self.set_last_failure(outcome.as_ref().err());
-        outcome
-    }
-
-    async fn try_connect(&self) -> io::Result<PeerStream> {
-        let stream = TcpStream::connect(&self.address).await?;
-        tune_socket(&stream, UNACKNOWLEDGED_MAX)?;
-        let stream = Socket::new(stream);
-        self.tls.connect_with(self.name.clone(), stream, |session| session.set_buffer_limit(Some(SEND_BYTES_MAX))).await
-    }
-
-    fn recent_failure(&self) -> Option<io::Error> {
-        let failed = self.failed.lock().unwrap_or_else(PoisonError::into_inner);
-        let failure = failed.as_ref().filter(|failure| failure.at.elapsed() < self.tuning.reconnect_pause)?;
-        Some(io::Error::new(failure.kind, failure.text.clone()))
-    }
-
-    fn set_last_failure(&self, error: Option<&io::Error>) {
-        *self.failed.lock().unwrap_or_else(PoisonError::into_inner) =
-            error.map(|error| Failure { at: Instant::now(), kind: error.kind(), text: error.to_string() });
-    }
 }
 
 /// Host and port of `HOST:PORT`; an IPv6 address stands in brackets there, and without them here.

@@ -6,6 +6,7 @@
 //! revoked are rows, asked for each request by the node. This crate never decides on rights.
 
 pub mod channel;
+mod connector;
 pub mod line;
 pub mod listen;
 pub mod openid;

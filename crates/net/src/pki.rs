@@ -6,7 +6,9 @@
 //! clients is renewed by voters ([`RenewalAuthority`]).
 
 mod certificate;
+mod error;
 mod files;
+mod kinds;
 mod locked;
 mod own_key;
 pub mod personal;
@@ -20,14 +22,16 @@ use rcgen::{
     PKCS_ECDSA_P256_SHA256, PublicKeyData, SerialNumber, SubjectPublicKeyInfo,
 };
 use sha2::{Digest, Sha256};
-use strongroom_types::{ClusterId, KeyHash, Message, NodeId, ToMessage, UnixMillis, time::DAY_MS};
+use strongroom_types::{ClusterId, KeyHash, Message, NodeId, UnixMillis, time::DAY_MS};
 use zeroize::Zeroizing;
 
 pub use certificate::{
-    CertificateFacts, CertificateUse, IssuedBy, authority_keys_with_issuer_flag, combined_authority_key_hash,
+    CertificateFacts, IssuedBy, authority_keys_with_issuer_flag, combined_authority_key_hash,
     hash_for_keyless_principal, key_hash_of_certificate, parse_facts, public_key_of_certificate, usable_key_hash,
 };
+pub use error::PkiError;
 pub use files::{write_certificate, write_private_key, write_secret};
+pub use kinds::{AuthorityKind, CertificateUse};
 pub use own_key::{CertificateRequest, OwnKey, parse_signing_request};
 pub use renewal::{RENEWED_BEFORE_MS, RenewalAuthority, SERVER_DAYS, check_renewed_certificate, is_dated_ahead};
 pub use statement::{StatementKey, parse_public_key};
@@ -38,98 +42,6 @@ pub const AUTHORITY_DAYS: u32 = 20 * 365 + 5;
 const BACKDATED_MS: i64 = 10 * 60 * 1000;
 /// The last second of the year 9999, the end of X.509's calendar.
 const CALENDAR_END: UnixMillis = UnixMillis(253_402_300_799_000);
-
-#[derive(Debug, thiserror::Error, ToMessage)]
-pub enum PkiError {
-    #[message("pki-certificate-unreadable", error = _0)]
-    NotACertificate(Message),
-    /// The bytes are no private key that we take.
-    #[message("pki-private-key-unreadable", error = _0)]
-    NotAKey(Message),
-    #[message("certificate-key-unusable")]
-    UnusableKey,
-    /// The key is under another passphrase.
-    #[message("private-key-passphrase-wrong")]
-    WrongPassphrase,
-    /// No passphrase or PIN could be had.
-    #[message("as-given", message = _0)]
-    NotOpened(Message),
-    #[error(transparent)]
-    Token(#[from] crate::token::TokenError),
-    /// The bytes ask for no certificate.
-    #[message("certificate-request-unreadable", error = _0)]
-    NotARequest(String),
-    /// The certificate is not one of our authorities'.
-    #[message("certificate-not-strongroom-authority", subject = Message::quoted(subject))]
-    NotAnAuthority { subject: String },
-    /// The key belongs to another certificate.
-    #[message("private-key-certificate-mismatch", subject = Message::quoted(subject))]
-    KeyMismatch {
-        /// The certificate's common name.
-        subject: String,
-    },
-    /// The certificate was signed by somebody else.
-    #[message("certificate-issuer-mismatch", subject = Message::quoted(subject))]
-    IssuedByAnother {
-        /// The certificate's common name.
-        subject: String,
-    },
-    /// The offered certificate is for something else, or does not last longer than the old one.
-    #[message("renewed-certificate-mismatch", subject = Message::quoted(subject))]
-    NotRenewed {
-        /// The certificate's common name.
-        subject: String,
-    },
-    /// The other authority issues these.
-    #[message("authority-certificate-usage-unsupported", kind = format!("{kind:?}"), usage = format!("{usage:?}"))]
-    NotThisAuthority {
-        /// Which authority was asked.
-        kind: AuthorityKind,
-        usage: CertificateUse,
-    },
-    /// Bounds of validity that make no sense.
-    #[message("certificate-validity-not-issuable", not_before, not_after, reason = why)]
-    Validity {
-        /// Asked start.
-        not_before: UnixMillis,
-        /// Asked end.
-        not_after: UnixMillis,
-        why: &'static str,
-    },
-    /// A subject alternative name that is neither a DNS name nor an IP address.
-    #[message("host-name-invalid", host = Message::quoted(name))]
-    AlternativeName { name: String },
-    /// The library could not sign or encode.
-    #[message("certificate-generation-failed", error = _0)]
-    Make(#[from] rcgen::Error),
-    #[message("path-write-failed", path)]
-    Write {
-        path: std::path::PathBuf,
-        #[source]
-        source: std::io::Error,
-    },
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum AuthorityKind {
-    /// Signs people's, stations' and services' certificates, and what nodes show on their client port.
-    Client,
-    /// Signs what nodes show each other.
-    Peer,
-}
-
-impl AuthorityKind {
-    const fn common_name(self) -> &'static str {
-        match self {
-            Self::Client => "Strongroom client authority",
-            Self::Peer => "Strongroom peer authority",
-        }
-    }
-
-    fn from_common_name(name: &str) -> Option<Self> {
-        [Self::Client, Self::Peer].into_iter().find(|kind| kind.common_name() == name)
-    }
-}
 
 /// From when to when a certificate is good.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -28,7 +28,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{SemaphorePermit, mpsc};
 use tokio::time::{Instant, timeout};
 
-use crate::channel::{Connector, PeerStream};
+use crate::connector::{Connector, PeerStream};
 use crate::line::{self, Direction, Flight, Line, TransferKeepAlive};
 use crate::listen::TlsConnection;
 use crate::tuning::ALPN_PACED;

@@ -15,22 +15,8 @@ use x509_parser::prelude::{FromDer, X509Certificate};
 use x509_parser::public_key::PublicKey;
 use x509_parser::x509::{SubjectPublicKeyInfo, X509Name};
 
-use super::{AuthorityKind, PkiError};
-
-/// The permitted use of a certificate.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CertificateUse {
-    /// To sign others.
-    Authority,
-    /// Calling nodes.
-    Client,
-    /// Answering clients.
-    Server,
-    /// Calling and answering other nodes.
-    Peer,
-    /// Something that we do not issue.
-    Other,
-}
+use super::error::PkiError;
+use super::kinds::{AuthorityKind, CertificateUse};
 
 /// The signer of a certificate, by the name in it.
 #[derive(Clone, Debug, PartialEq, Eq)]

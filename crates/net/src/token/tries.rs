@@ -14,7 +14,7 @@ use sha2::{Digest as _, Sha256};
 use strongroom_files::file;
 use strongroom_types::Message;
 
-use super::TokenError;
+use super::error::TokenError;
 
 /// Many tokens lock at the third, and a script may write the same wrong PIN anew before each start.
 const FAILURES_MAX: u8 = 2;

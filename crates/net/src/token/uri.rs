@@ -7,7 +7,7 @@ use std::str::FromStr;
 use percent_encoding::percent_decode_str;
 use strongroom_types::{Message, msg};
 
-use super::TokenError;
+use super::error::TokenError;
 use super::info::Info;
 
 const SCHEME: &str = "pkcs11:";
