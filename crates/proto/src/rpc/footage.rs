@@ -4,6 +4,7 @@
 //! place of each piece of footage, and the piece passes it in a queue between the codec and the HTTP body. A receiver
 //! may get one long message as several shorter ones, each with its own offset.
 
+mod carrier;
 mod receiving;
 mod sending;
 
@@ -15,7 +16,6 @@ use std::{
 };
 
 use bytes::Bytes;
-use prost::Message;
 use strongroom_types::limits;
 use tonic::{
     Request, Response, Status, Streaming,
@@ -37,14 +37,7 @@ use crate::{
     access::{ReadRequest, ReadResponse},
     ingest::{UploadData, UploadRequest, UploadResponse, upload_request::Part},
 };
-
-/// gRPC's prefix of a message: whether it is compressed, and its length.
-const PREFIX_BYTES: usize = 5;
-/// A shorter message is copied and stays whole, which costs less than another HTTP/2 frame.
-const SHARED_BYTES_MIN: usize = 16 << 10;
-/// The numbers of the fields, in `UploadData` and `ReadResponse` alike.
-const OFFSET_FIELD: u32 = 1;
-const DATA_FIELD: u32 = 2;
+use carrier::{Carrier, Wrap};
 
 /// Begins an upload stream. An error among the requests resets the stream, so that it does not look finished.
 pub async fn open_upload_stream(
@@ -107,20 +100,6 @@ where
     (Q::PATH, Arc::new(answering))
 }
 
-/// A message that can be a piece of footage: an offset and bytes, and nothing else.
-pub(crate) trait Carrier: Message + Default + 'static {
-    /// The field that holds those two, if they are in a message of their own.
-    const OUTER_FIELD: Option<u32>;
-
-    fn of(offset_bytes: u64, data: Bytes) -> Self;
-
-    fn piece(&self) -> Option<(u64, &Bytes)>;
-
-    fn read(encoded: Bytes) -> Result<Self, Status> {
-        super::decode(encoded)
-    }
-}
-
 impl Carrier for UploadRequest {
     const OUTER_FIELD: Option<u32> = Some(2);
 
@@ -150,9 +129,6 @@ impl Carrier for ReadResponse {
         Some((*offset_bytes, data))
     }
 }
-
-/// Puts the other end of an encoder's or decoder's queue around a body.
-type Wrap = Box<dyn FnOnce(Body) -> Body + Send>;
 
 /// The channel of one call.
 struct Wrapped {

@@ -20,7 +20,7 @@ use tonic::{
     codec::{DecodeBuf, Decoder},
 };
 
-use super::{Carrier, DATA_FIELD, OFFSET_FIELD, PREFIX_BYTES, SHARED_BYTES_MIN, Wrap};
+use super::carrier::{Carrier, DATA_FIELD, OFFSET_FIELD, PREFIX_BYTES, SHARED_BYTES_MIN, Wrap};
 
 /// The prefix, three keys, an offset and two lengths.
 const HEAD_BYTES_MAX: usize = PREFIX_BYTES + 3 + 10 + 2 * 4;

@@ -15,7 +15,7 @@ use tonic::{
     codec::{BufferSettings, EncodeBuf, Encoder},
 };
 
-use super::{Carrier, DATA_FIELD, OFFSET_FIELD, PREFIX_BYTES, SHARED_BYTES_MIN, Wrap};
+use super::carrier::{Carrier, DATA_FIELD, OFFSET_FIELD, PREFIX_BYTES, SHARED_BYTES_MIN, Wrap};
 
 /// An encoder, and the wrapping for the body that tonic makes with it.
 pub(super) fn encoder_and_body_wrapper<I, M>(message_of: fn(I) -> Result<M, Status>) -> (Queuing<I, M>, Wrap) {
