@@ -13,7 +13,8 @@ use crate::card::{Card, NO_EXFAT, Plug};
 use crate::docking::{Docking, Source};
 use crate::roster::Claims;
 use crate::service::Service;
-use crate::{lock, plan, reading, spawn_detached_thread};
+use crate::threads::{lock, spawn_detached_thread};
+use crate::{plan, reading};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A docking waits no longer for a fresh roster.

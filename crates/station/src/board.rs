@@ -12,9 +12,9 @@ use strongroom_types::{Joint, Message, msg};
 use crate::config::Config;
 use crate::journal::Id;
 use crate::link::Link;
-use crate::lock;
 use crate::roster::{Claims, Roster};
 use crate::spool::{BlankCheck, Slot, Spool};
+use crate::threads::lock;
 
 /// Reading that has not moved for so long has stalled.
 const STALL: Duration = Duration::from_secs(60);

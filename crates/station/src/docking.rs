@@ -23,9 +23,10 @@ use crate::clearing::{self, Conditions, Witnessed};
 use crate::journal::{self, DockingRow, Id};
 use crate::link::{Confirmed, Missed, log_journal_write_error};
 use crate::plan::{self, PlannedFile};
+use crate::reading;
 use crate::roster::Claims;
 use crate::service::Service;
-use crate::{lock, reading};
+use crate::threads::lock;
 
 /// A file is taken again so often in one docking, where the spool or the cluster has lost it.
 const RETAKES_MAX: u8 = 2;

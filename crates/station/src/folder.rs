@@ -17,7 +17,8 @@ use crate::config::Folder;
 use crate::docking::{Docking, Source};
 use crate::plan::{self, PlannedFile};
 use crate::service::Service;
-use crate::{bay, lock, reading, spawn_detached_thread};
+use crate::threads::{lock, spawn_detached_thread};
+use crate::{bay, reading};
 
 /// Endings under which programs write a file before they rename it.
 const TEMPORARY: [&str; 11] =

@@ -23,6 +23,7 @@ mod blanks;
 pub mod board;
 mod card;
 mod clearing;
+mod connection;
 mod docking;
 mod dropping;
 mod folder;
@@ -34,28 +35,22 @@ mod roster;
 mod sender;
 mod service;
 mod spool;
+mod threads;
 pub mod wall;
 
 pub mod mounter;
 
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
-use strongroom_client::{Client, Failure, ReceiptVerifier};
+use strongroom_client::Failure;
 
 use crate::config::Config;
 use crate::service::Service;
+use crate::threads::spawn_detached_thread;
 
-/// How a station reaches its cluster.
-pub struct ClusterConnection {
-    pub client: Client,
-    pub verify: Box<ReceiptVerifier>,
-    /// Whether `verify` goes by the agency's policy. Without one anybody can make a receipt, so nothing is cleared.
-    pub has_policy: bool,
-    /// This program's version, for reports.
-    pub version: String,
-}
+pub use crate::connection::ClusterConnection;
 
 /// Runs a station. It can be ended at any moment, as a power cut would. It needs a runtime with several threads. A
 /// cluster that does not answer is no error.
@@ -74,13 +69,4 @@ pub async fn run(config: Config, cluster: ClusterConnection) -> Result<Infallibl
     tokio::spawn(sender::reconcile_sealed_copies_daily(Arc::clone(&service)));
     tokio::spawn(Arc::clone(&service).keep_syncing_with_cluster());
     Err(wall::serve(service, listener).await)
-}
-
-/// A panic ends the process, so no lock stays poisoned.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-fn spawn_detached_thread(work: impl FnOnce() + Send + 'static) {
-    drop(std::thread::spawn(work));
 }

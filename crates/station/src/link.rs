@@ -23,9 +23,10 @@ use tokio::sync::Semaphore;
 use tokio::task::block_in_place;
 
 use crate::config::Config;
+use crate::connection::ClusterConnection;
 use crate::journal::{self, DockingRow, Id};
 use crate::roster::{Registered, Roster};
-use crate::{ClusterConnection, lock};
+use crate::threads::lock;
 
 /// An answer that took longer does not tell the cluster's time well enough.
 const ROUND_TRIP_MAX: Duration = Duration::from_secs(2);

@@ -22,8 +22,9 @@ use strongroom_types::{UnixMillis, msg};
 
 use crate::card::{self, DONE, Note, SOCKET};
 use crate::config::{Bay, Config};
+use crate::journal;
+use crate::threads::{lock, spawn_detached_thread};
 use crate::usb::{self, Device, Place};
-use crate::{journal, lock, spawn_detached_thread};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// A camera may leave the bus for so many polls when it is unlocked, and come back as another device.

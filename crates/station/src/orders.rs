@@ -14,10 +14,11 @@ use tokio::sync::Mutex;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
+use crate::dropping;
 use crate::journal::Id;
 use crate::link::{Missed, log_journal_write_error};
 use crate::service::Service;
-use crate::{dropping, lock};
+use crate::threads::lock;
 
 const PERIOD: Duration = Duration::from_secs(3);
 /// A refusal is a record, so the next round after one waits so long.

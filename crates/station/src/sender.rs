@@ -18,7 +18,8 @@ use tokio::time::{Instant, sleep};
 use crate::journal::{Entry, Reads};
 use crate::link::{Missed, log_journal_write_error};
 use crate::service::Service;
-use crate::{blanks, dropping, lock, orders, reading};
+use crate::threads::lock;
+use crate::{blanks, dropping, orders, reading};
 
 const SOON: Duration = Duration::from_secs(1);
 /// An upload that stands still for so long gives way, and goes on later where it was.

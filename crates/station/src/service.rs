@@ -13,9 +13,9 @@ use strongroom_proto::station::{BayTrouble, ReportStationRequest, StationReport}
 use strongroom_types::msg;
 use tokio::runtime::Handle;
 
-use crate::ClusterConnection;
 use crate::board::{Board, Status};
 use crate::config::Config;
+use crate::connection::ClusterConnection;
 use crate::link::Link;
 use crate::orders::Orders;
 use crate::spool::Spool;

@@ -21,8 +21,9 @@ use tokio::sync::Notify;
 use crate::config::Config;
 use crate::dropping::Droppable;
 use crate::journal::{self, Entry, Id, Reads, Remembered};
+use crate::reading;
 use crate::roster::Claims;
-use crate::{lock, reading};
+use crate::threads::lock;
 
 /// Release f714812 keeps its plain copies one folder above. It would take encrypted ones for lost, and drop their entries.
 const FOLDER: &str = "spool/encrypted";
