@@ -9,6 +9,7 @@
 //! syncs of shards are made slow instead: a move lasts long enough to be hit, and costs no processor time. A round that fails panics.
 
 mod disks;
+mod json;
 mod plan;
 
 use std::collections::BTreeMap;
@@ -23,6 +24,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use self::disks::{Changes, Disks};
+use self::json::{expect_json_array, expect_json_str};
 use self::plan::{End, Members, Moment, Plan, Struck, Work};
 use crate::cluster::{Cluster, Shape};
 use crate::data;
@@ -32,7 +34,6 @@ use crate::shim::{Call, Rule};
 
 /// On six nodes each leaves a place for the slots of one that goes.
 const SCHEMES: [&str; 2] = ["2+2", "3+2"];
-const PARITY: usize = 2;
 /// A cluster is replaced after so many rounds, or with so many volumes: its status shows a hundred.
 const ROUNDS_OF_A_CLUSTER: u64 = 20;
 const VOLUMES_MAX: usize = 70;
@@ -615,12 +616,4 @@ impl Town {
     const fn cluster(&self) -> &Cluster {
         &self.stage.cluster
     }
-}
-
-fn expect_json_str(value: &Value) -> &str {
-    value.as_str().expect("a text")
-}
-
-fn expect_json_array(value: &Value) -> &[Value] {
-    value.as_array().expect("a list")
 }

@@ -10,7 +10,8 @@ use std::time::SystemTime;
 
 use serde_json::Value;
 
-use super::{expect_json_array, expect_json_str};
+use super::json::{expect_json_array, expect_json_str};
+use super::plan::PARITY;
 use crate::damage::{BLOCK_BYTES, HEADER_BYTES, HEADER_CRC_AT, PAYLOAD_CRC_AT, crc32c};
 use crate::random::Random;
 
@@ -139,7 +140,7 @@ impl Disks {
 
     /// Whole items with fewer shards than `width`, apart from those that are too short to be cut.
     pub(super) fn narrow_item_count(&self, width: usize) -> usize {
-        let is_short = |shards: &[Shard]| shards.len() == 1 + super::PARITY && shards[0].payload.length <= 16 << 10;
+        let is_short = |shards: &[Shard]| shards.len() == 1 + PARITY && shards[0].payload.length <= 16 << 10;
         self.whole.values().filter(|shards| shards.len() < width && !is_short(shards)).count()
     }
 
@@ -233,7 +234,7 @@ fn require_complete_stripe(shards: &[&Shard], status: &Value) -> Result<Vec<Shar
             expect_json_array(&status["nodes"]).iter().find(|told| told["name"] == node && told["state"] == "healthy");
         let told = told.ok_or_else(|| format!("slot {slot} of volume {id} is on {node}, which is not in service"))?;
         let district = districts.entry(expect_json_str(&told["district"])).or_default();
-        if !district.insert(node) || district.len() > super::PARITY {
+        if !district.insert(node) || district.len() > PARITY {
             return Err(format!("too much of volume {id} is in the district of {node}"));
         }
     }

@@ -6,6 +6,9 @@ use std::time::Duration;
 use crate::powercut::Loss;
 use crate::random::Random;
 
+/// The parity shards of every scheme that a round uses.
+pub(super) const PARITY: usize = 2;
+
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Plan {
     pub(super) work: Work,
@@ -104,7 +107,7 @@ impl Plan {
         Self {
             work,
             // With a node lost besides, one bad shard is all that a chunk survives.
-            rot_count: if work == Work::Scrub { super::PARITY } else { usize::from(rots) },
+            rot_count: if work == Work::Scrub { PARITY } else { usize::from(rots) },
             members,
             struck,
             loss: *random.choose(&[None, Some(Loss::All), Some(Loss::Some), Some(Loss::Torn)]),
