@@ -22,6 +22,7 @@ mod identity;
 mod inbox;
 mod ingest;
 mod inspection;
+mod item_rights;
 mod keys;
 mod ledger;
 mod lines;

@@ -3,9 +3,11 @@
 //! Each request is translated by its descriptors and passed to the gRPC router with the same identity. So no handler,
 //! rule or limit knows of it, and there is no second way in.
 
+mod api;
 mod calls;
 mod error;
 mod footage;
+mod headers;
 mod hex_ids;
 mod openapi;
 mod page;
@@ -13,41 +15,28 @@ mod page;
 use std::{sync::Arc, time::Duration};
 
 use axum::{
-    Router,
     body::Body,
     extract::{Request, State},
-    http::{HeaderMap, Method, StatusCode, Version, header, request::Parts},
+    http::{Method, StatusCode, Version, header, request::Parts},
     middleware::Next,
     response::{IntoResponse as _, Response},
 };
-use bytes::Bytes;
-use futures::{Stream, StreamExt as _, stream};
+use futures::{StreamExt as _, stream};
 use http_body::Body as _;
-use prost_reflect::ServiceDescriptor;
-use strongroom_net::listen::caller_identity;
-use strongroom_proto::rpc;
 use strongroom_types::msg;
 use tokio::sync::{Mutex, Semaphore};
-use tonic::{Code, Status, Streaming};
-use tower::ServiceExt as _;
+use tonic::Code;
 
-use crate::{budget::Claim, descriptors::DESCRIPTORS, edge::Edge};
+use api::Pieces;
 use error::Error;
+use headers::{JSON, header_text};
 
-const JSON: &str = "application/json";
+pub(crate) use api::JsonApi;
+
 /// After an early answer, the rest of a body is discarded until it is silent for this long.
 const DISCARD_SILENCE_MAX: Duration = Duration::from_secs(30);
 /// So many bodies are discarded at once. Callers who were refused get that too, outside the memory budget.
 static DISCARDS: Semaphore = Semaphore::const_new(256);
-
-type Pieces = stream::BoxStream<'static, Result<Bytes, Status>>;
-
-#[derive(Clone)]
-pub(crate) struct JsonApi {
-    pub(crate) edge: Edge,
-    /// The services behind their guard.
-    pub(crate) grpc: Router,
-}
 
 /// Passes gRPC on, and answers everything else.
 pub(crate) async fn serve_or_pass_to_grpc(State(api): State<JsonApi>, request: Request, next: Next) -> Response {
@@ -117,33 +106,6 @@ impl JsonApi {
             _ => Err(Error::invalid_request(StatusCode::NOT_FOUND, msg!("http-path-unknown"))),
         }
     }
-
-    /// Checks the caller as the guard does, before anything of the body is read.
-    async fn admit_caller(&self, head: &Parts) -> Result<Arc<Claim>, Status> {
-        let caller = caller_identity(&head.extensions)?;
-        self.edge.admit_caller(&caller).await?;
-        Ok(self.edge.budget.empty_claim_for_call(caller.key))
-    }
-
-    /// Makes the gRPC call of this path with these encoded messages, as the caller of `head`.
-    async fn call_grpc(
-        &self,
-        head: &Parts,
-        path: &str,
-        messages: impl Stream<Item = Result<Bytes, Status>> + Send + 'static,
-    ) -> Result<Streaming<Bytes>, Status> {
-        let mut request = rpc::build_in_process_request(path, messages)?;
-        *request.extensions_mut() = head.extensions.clone();
-        let ours = head.headers.iter().filter(|(name, _)| name.as_str().starts_with("strongroom-"));
-        request.headers_mut().extend(ours.map(|(name, value)| (name.clone(), value.clone())));
-        let Ok(response) = self.grpc.clone().oneshot(request).await;
-        rpc::in_process_answer_stream(response)
-    }
-}
-
-/// The services of the client port.
-fn client_service_descriptors() -> impl Iterator<Item = ServiceDescriptor> {
-    DESCRIPTORS.services().filter(|service| !service.full_name().starts_with("strongroom.peer."))
 }
 
 /// The pieces of a body. HTTP/2 can break one off without an error, and that must not look like its end.
@@ -164,9 +126,4 @@ fn body_stream_detecting_cutoff(head: &Parts, body: Body) -> Pieces {
         }
     };
     stream::try_unfold(body.into_data_stream(), next).boxed()
-}
-
-/// A header's value; empty if it is absent or no text.
-fn header_text(headers: &HeaderMap, name: header::HeaderName) -> &str {
-    headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }

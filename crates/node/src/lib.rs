@@ -42,6 +42,7 @@ mod roster;
 mod site;
 mod steward;
 mod storage;
+mod wards;
 
 mod agreed_clock;
 mod bodies;

@@ -27,13 +27,13 @@ use crate::{
     arrivals::IncomingMoves,
     draw_shares::DrawShares,
     heartbeats::Heartbeats,
-    lines::Lines,
+    lines::seen::Lines,
     member::Member,
     metadata_space::{MetadataSpace, VotersSpace},
     progress::Progress,
     remote_shards::{RemoteShards, ShardDeadlines},
     samples::Samples,
-    steward::Wards,
+    wards::Wards,
 };
 
 pub(crate) struct Node(ThreadSafe<NodeParts>);

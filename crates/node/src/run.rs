@@ -38,7 +38,7 @@ use crate::{
     key_files,
     keys::read_secret,
     kind,
-    lines::Lines,
+    lines::seen::Lines,
     member::{self, Member},
     metadata_space::{Door, MetadataSpace, VotersSpace},
     metrics,
@@ -50,8 +50,8 @@ use crate::{
     refusals::{self, Refusals},
     remote_shards::ShardPort,
     samples::Samples,
-    steward::Wards,
     storage,
+    wards::Wards,
 };
 
 /// The timeout for draining client streams at shutdown.

@@ -19,7 +19,7 @@ use strongroom_machine::rules;
 use strongroom_net::{listen::AcceptLimits, tuning::NetTuning};
 use strongroom_proto::peer::{PingMove, PingResponse};
 use strongroom_topology::{NodeKind, Registration};
-use strongroom_types::{Cite, DiskId, NodeId, Reason, Refusal, UnixMillis, msg};
+use strongroom_types::{DiskId, NodeId, UnixMillis};
 use tokio::sync::watch;
 
 use crate::{
@@ -134,11 +134,6 @@ pub(crate) async fn run(
     }
     node.member.local.0.shutdown().await;
     Ok(ended)
-}
-
-/// A retry may succeed: the storage node chooses again when its steward fails.
-pub(crate) fn not_steward_refusal(node: NodeId, caller: NodeId) -> Refusal {
-    Refusal::new(Reason::NoLeader, Cite::NONE, msg!("caller-not-steward", node, caller), msg!("hint-retry-shortly"))
 }
 
 impl Storage {

@@ -27,6 +27,7 @@ use strongroom_custody::{
 use strongroom_proto::activity::{ActivityReport as WireReport, Document as WireDocument, Officer as WireOfficer, *};
 use strongroom_types::{ActivityId, rows::Table};
 
+use self::shown::Fixity;
 use super::{catalog, page::OfUnit, prelude::*, report::unassigned};
 
 /// The most manifest steps, of 64 MiB each, that one fixity check reads.
@@ -195,17 +196,6 @@ fn show(look: &ReadContext<'_>, id: ActivityId) -> Result<ShowActivityResponse, 
     Ok(ShowActivityResponse {
         report: Some(WireReport { prompts, ..shown::report_to_wire(&row, &report, fixity, |_| true) }),
     })
-}
-
-/// State of the shards of an activity's items.
-#[derive(Clone, Copy)]
-enum Fixity {
-    /// No shard waits for repair.
-    Good,
-    /// The number of shards that wait for repair, plus one for each lost item.
-    Bad(u32),
-    /// There are too many shards to check in one call, or too many of their disks are unreachable.
-    Unknown,
 }
 
 /// An activity is complete only while none of its items is lost or waits for repair (R-003-5c).

@@ -29,7 +29,7 @@ use strongroom_proto::disposal::{close_lost_request::Lost, *};
 use strongroom_types::states::DisposalFate;
 use strongroom_types::{BatchId, MediumFate};
 
-use super::{catalog, masking, page, prelude::*, recording, search};
+use super::{catalog, item_rights, masking, page, prelude::*, recording, search};
 
 /// The refusals that say why an item is kept.
 const WHY_KEPT: [Reason; 4] =
@@ -165,7 +165,7 @@ fn plan_disposal(look: &ReadContext<'_>, asked: PlanDisposalRequest) -> Result<P
                 planned.verdict = Some(refusal_to_masked_verdict(look, refusal));
                 if asked.due.is_none()
                     && bytes < page::BYTES_MAX / 2
-                    && recording::may_access_stored_or_gone_item(look, id)?
+                    && item_rights::may_access_stored_or_gone_item(look, id)?
                     && let Some(row) = ITEMS.read(rows, &id)?
                 {
                     let mut kept = keepers.for_item(id, &row)?;
@@ -437,7 +437,7 @@ fn batch_item_to_wire(
     if let (ItemFate::Listed, Some(now)) = (&row.fate, judged_at) {
         let mut verdict = read_sealed(look.rows, id).and_then(|item| keepers.refuse_if_kept(id, &item, now));
         // Like its restrictions, this is told only to those whose rights reach the item.
-        if verdict.is_ok() && recording::may_access_stored_or_gone_item(look, id)? {
+        if verdict.is_ok() && item_rights::may_access_stored_or_gone_item(look, id)? {
             verdict = disposal::refuse_change_since_proposal(look.rows, Rules::read(look.rows)?, batch, id, row);
         }
         item.kept = match verdict {
@@ -461,7 +461,7 @@ fn batch_item_to_wire(
 
 /// The kinds of an item's restrictions, and its classes. Neither keeps it, so those who decide must be told of them.
 fn restriction_and_class_names(look: &ReadContext<'_>, id: ItemId) -> Result<(Vec<String>, Vec<String>), Stop> {
-    if !recording::may_access_stored_or_gone_item(look, id)? {
+    if !item_rights::may_access_stored_or_gone_item(look, id)? {
         return Ok(Default::default());
     }
     let said = keeping::protection_in_effect(look.rows, id)?;
@@ -471,7 +471,7 @@ fn restriction_and_class_names(look: &ReadContext<'_>, id: ItemId) -> Result<(Ve
 
 fn inspection_rectification_deadline(look: &ReadContext<'_>, id: ItemId) -> Result<Option<i64>, Stop> {
     let Some(by) = inspection::earliest_rectification_due(look.rows, id)? else { return Ok(None) };
-    Ok(recording::may_access_stored_or_gone_item(look, id)?.then_some(by.0))
+    Ok(item_rights::may_access_stored_or_gone_item(look, id)?.then_some(by.0))
 }
 
 /// Empty for a replica.

@@ -26,7 +26,7 @@ use strongroom_proto::{
 use tokio::{sync::Semaphore, time::Instant};
 use tonic::Request;
 
-use super::{prelude::*, recording, rehearsal::build_intercepted_request};
+use super::{item_rights, prelude::*, rehearsal::build_intercepted_request};
 use crate::edge::Intercepted;
 use comparison::{Comparison, Loosening};
 use scope::Scope;
@@ -116,7 +116,7 @@ fn compare_before_and_after(
             break;
         }
         match comparison.find_item_loosening(id)? {
-            Some(loosening) if recording::may_access_stored_or_gone_item(look, id)? => found.push(loosening),
+            Some(loosening) if item_rights::may_access_stored_or_gone_item(look, id)? => found.push(loosening),
             Some(_) => told.hidden_count += 1,
             None => {}
         }

@@ -15,7 +15,7 @@ use strongroom_custody::{
 use strongroom_proto::{MASKED_WORDS, UNNAMED_HOLD};
 use strongroom_types::HoldId;
 
-use super::{prelude::*, recording::may_access_stored_or_gone_item};
+use super::{item_rights, prelude::*};
 
 /// Whether somebody may read the words that holds search for. With them, an unnamed hold on a restricted item would tell its
 /// words. It does not depend on what a hold matches, because the mask itself would then tell. An auditor reads the whole ledger.
@@ -39,7 +39,7 @@ pub(super) fn substitute_for_hidden_reason(
 ) -> Result<Option<Message>, Stop> {
     let mut by = reason;
     while let ReasonToKeep::Recording(other, its) | ReasonToKeep::Footage(other, its) = by {
-        if !may_access_stored_or_gone_item(look, *other)? {
+        if !item_rights::may_access_stored_or_gone_item(look, *other)? {
             return Ok(Some(msg!("retention-by-other-unit")));
         }
         if let ReasonToKeep::Hold(hold, _) = &**its
@@ -88,7 +88,7 @@ pub(super) fn masked_message_if_changed(look: &ReadContext<'_>, message: &Messag
 fn masked_message_part(look: &ReadContext<'_>, part: &Message) -> Option<Message> {
     let is_reached = |name| {
         parse_argument::<ItemId>(part, name)
-            .is_some_and(|other| may_access_stored_or_gone_item(look, other).unwrap_or(false))
+            .is_some_and(|other| item_rights::may_access_stored_or_gone_item(look, other).unwrap_or(false))
     };
     let reason = match part.id()? {
         "disposal-blocked-by-recording" if !is_reached("other") => msg!("retention-by-other-unit"),

@@ -19,9 +19,6 @@ const ACTIONS_MAX: usize = 200;
 /// After so many rows, a call begins no further action.
 const CALL_ROWS_MAX: usize = 100_000;
 
-/// Acts, each with the function that drafts its command and has it decided.
-type Drafts = &'static [(Act, fn(&Trial<'_>) -> Result<(), Stop>)];
-
 service! { permission_service_server::PermissionService, caller, asked;
     check_actions(CheckActionsRequest) => {
         caller.read_authorized(Act::WhoAmI, asked.actions, |look, actions| check_actions_allowed(look, caller.key, &actions)).await?

@@ -8,7 +8,7 @@ use strongroom_ledger::tree::{self, StoredRecord};
 use strongroom_proto::catalog;
 use strongroom_types::{SessionId, states::Class};
 
-use super::{masking, prelude::*, recording};
+use super::{item_rights, masking, prelude::*};
 
 /// The facts that a restriction hides in an item's records.
 const WORDS: [Fact; 3] = [Fact::FileName, Fact::FileNameBytes, Fact::LabelValue];
@@ -58,7 +58,7 @@ pub(super) fn hidden_reason_fact(look: &ReadContext<'_>, record: &Record) -> Res
         return Ok(None);
     };
     for item in &record.items {
-        if !recording::may_access_stored_or_gone_item(look, *item)? {
+        if !item_rights::may_access_stored_or_gone_item(look, *item)? {
             return Ok(Some(reason));
         }
     }

@@ -2,8 +2,8 @@
 
 use strongroom_custody::{
     disposal::staying,
-    item::{self, ItemRow, recording::Recording},
-    keeping::{self, Class, RestrictionsAndClass, transfer::check_rights_over_item_of_unit},
+    item::{ItemRow, recording::Recording},
+    keeping::{self, Class, RestrictionsAndClass},
     request::{self, reading},
     retention::{self, ExplainedReasonToKeep, KeptUntil, OpenQuestion, ReasonToKeep},
 };
@@ -12,13 +12,13 @@ use strongroom_proto::{
     disposal::{Staying, StayingItem},
 };
 
-use super::{masking, prelude::*, record};
+use super::{item_rights, masking, prelude::*, record};
 
 /// The other stored items of an item's recording.
 pub(super) fn other_accessible_members(look: &ReadContext<'_>, id: ItemId) -> Result<Vec<ItemId>, Stop> {
     let mut others = Vec::new();
     for other in Recording::load(look.rows, id)?.stored_members() {
-        if other != id && may_access_stored_or_gone_item(look, other)? {
+        if other != id && item_rights::may_access_stored_or_gone_item(look, other)? {
             others.push(other);
         }
     }
@@ -45,7 +45,7 @@ pub(super) fn restrictions_to_wire(
 ) -> Result<Vec<Restriction>, Stop> {
     let mut all = Vec::new();
     for (set_on, row) in &protection.restrictions {
-        let is_reached = may_access_stored_or_gone_item(look, *set_on)?;
+        let is_reached = item_rights::may_access_stored_or_gone_item(look, *set_on)?;
         let is_told = is_reached && keeping::may_see_restricted_text(&look.principal);
         let setting = if is_told { record::read(look.rows, row.seq)? } else { None };
         all.push(Restriction {
@@ -77,7 +77,7 @@ pub(super) fn related_items_left_behind(
         if goes_too(one.item)? {
             continue;
         }
-        if !may_access_stored_or_gone_item(look, one.item)? {
+        if !item_rights::may_access_stored_or_gone_item(look, one.item)? {
             told.hidden_count += 1;
             continue;
         }
@@ -143,14 +143,4 @@ fn describe_keeping_by_ended_request(rows: &dyn Rows, kept: &KeptUntil) -> Resul
         return Ok(None);
     }
     Ok(kept.until.map(|time| msg!("item-in-ended-request", item, request, time)))
-}
-
-/// Whether the reader's rights reach an item, stored or gone.
-pub(super) fn may_access_stored_or_gone_item(look: &ReadContext<'_>, id: ItemId) -> Result<bool, Stop> {
-    let Some(unit) = item::unit_of(look.rows, id)? else { return Ok(false) };
-    match check_rights_over_item_of_unit(look.rows, &look.principal, id, &unit) {
-        Ok(()) => Ok(true),
-        Err(Stop::Refused(_)) => Ok(false),
-        Err(stop @ Stop::Rows(_)) => Err(stop),
-    }
 }

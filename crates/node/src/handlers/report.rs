@@ -4,6 +4,7 @@
 mod issued;
 mod sums;
 pub(super) mod unassigned;
+mod unit;
 mod walk;
 
 use std::collections::BTreeMap;
@@ -31,6 +32,7 @@ use strongroom_profile::{acts::RequestAct, figures::Figure};
 use strongroom_proto::report::{Counted as WireCounted, list_trail_request::Subject, *};
 
 use self::sums::{Scope, Sums};
+use self::unit::parse_authorized_unit;
 use self::walk::{Among, Period, Place};
 use super::{prelude::*, record};
 
@@ -45,13 +47,6 @@ service! { report_service_server::ReportService, caller, asked;
 
 /// This many items in a line cost as much as scanning one more row.
 const ITEMS_A_ROW: usize = 5;
-
-/// The requested unit, checked against the caller's rights; `None` selects every unit that those reach.
-fn parse_authorized_unit(look: &ReadContext<'_>, unit_id: &str) -> Result<Option<UnitId>, Refusal> {
-    let unit = convert::parse_optional_text("unit_id", unit_id)?;
-    unit.iter().try_for_each(|unit| require_within_unit(&look.principal, unit))?;
-    Ok(unit)
-}
 
 fn list_footage_uses(look: &ReadContext<'_>, asked: ListUsesRequest) -> Result<ListUsesResponse, Stop> {
     let unit = parse_authorized_unit(look, &asked.unit_id)?;

@@ -16,12 +16,7 @@ use tokio::{task::JoinSet, time::sleep};
 use tracing::Instrument;
 
 use super::{certificates, rollback};
-use crate::{
-    node::Node,
-    refusals,
-    site::Site,
-    steward::{Ward, WardDisks},
-};
+use crate::{node::Node, refusals, site::Site, steward::WardDisks, wards::Ward};
 
 const INTERVAL: Duration = Duration::from_secs(5);
 /// How often refused callers become records, and the backoff after a refusal, which is a record too.

@@ -16,7 +16,12 @@ use strongroom_proto::{identity::show_decision_text_request::Request as Inner, s
 use strongroom_types::{Message, Refusal, limits, msg};
 use tonic::Status;
 
-use super::{Error, JSON, JsonApi, Pieces, client_service_descriptors, header_text};
+use super::{
+    api::{JsonApi, Pieces},
+    error::Error,
+    headers::{JSON, header_text},
+    openapi::client_service_descriptors,
+};
 use crate::{
     bodies::{self, weight},
     budget::Claim,

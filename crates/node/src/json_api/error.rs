@@ -12,6 +12,7 @@ use strongroom_proto::status::to_refusal;
 use strongroom_types::{ErrorKind, Message, Refusal, msg};
 use tonic::{Code, Status};
 
+use super::headers::{JSON, header_text};
 use crate::edge::report_refusal_as_status;
 
 pub(super) struct Error {
@@ -33,7 +34,7 @@ impl Error {
 
     pub(super) fn into_localized_response(self, asked: &HeaderMap) -> Response {
         let body = self.to_json(requested_language(asked)).to_string();
-        (self.http, [(header::CONTENT_TYPE, super::JSON)], self.header.map(|header| [header]), body).into_response()
+        (self.http, [(header::CONTENT_TYPE, JSON)], self.header.map(|header| [header]), body).into_response()
     }
 
     pub(super) fn to_json(&self, lang: Lang) -> Value {
@@ -74,11 +75,7 @@ impl From<Refusal> for Error {
 
 /// Chinese if the caller names it first.
 pub(super) fn requested_language(asked: &HeaderMap) -> Lang {
-    if super::header_text(asked, header::ACCEPT_LANGUAGE).to_ascii_lowercase().starts_with("zh") {
-        Lang::Zh
-    } else {
-        Lang::En
-    }
+    if header_text(asked, header::ACCEPT_LANGUAGE).to_ascii_lowercase().starts_with("zh") { Lang::Zh } else { Lang::En }
 }
 
 /// Connect's name of a code, and its HTTP status. A call that does not exist is no fault of the server, so it is 404.

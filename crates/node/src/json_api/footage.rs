@@ -22,7 +22,12 @@ use strongroom_types::{Cite, ItemId, Reason, Refusal, limits, msg};
 use tokio::sync::oneshot;
 use tonic::Status;
 
-use super::{Error, JsonApi, Pieces, calls, header_text};
+use super::{
+    api::{JsonApi, Pieces},
+    calls,
+    error::Error,
+    headers::header_text,
+};
 use crate::edge::report_refusal_as_status;
 
 /// `PUT /uploads/{item}`. The body reaches to the end of the original, and begins where `Content-Range` says or at 0. What

@@ -2,11 +2,11 @@
 
 use std::{collections::HashMap, sync::LazyLock};
 
-use prost_reflect::{FieldDescriptor, FileDescriptor, Kind, MessageDescriptor, MethodDescriptor};
+use prost_reflect::{FieldDescriptor, FileDescriptor, Kind, MessageDescriptor, MethodDescriptor, ServiceDescriptor};
 use serde_json::{Map, Value, json};
 use strongroom_proto::DECISION_HEADER;
 
-use super::{JSON, client_service_descriptors};
+use super::headers::JSON;
 use crate::descriptors::DESCRIPTORS;
 
 pub(super) static DOCUMENT: LazyLock<String> = LazyLock::new(|| build_document().to_string());
@@ -189,6 +189,11 @@ fn schema_reference(name: &str) -> Value {
 
 fn proto_comment(file: &FileDescriptor, path: &[i32]) -> &'static str {
     COMMENTS.get(&(file.name().to_owned(), path.to_vec())).map_or("", String::as_str)
+}
+
+/// The services of the client port.
+pub(super) fn client_service_descriptors() -> impl Iterator<Item = ServiceDescriptor> {
+    DESCRIPTORS.services().filter(|service| !service.full_name().starts_with("strongroom.peer."))
 }
 
 #[cfg(test)]

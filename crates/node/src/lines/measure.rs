@@ -4,15 +4,12 @@ use std::{collections::BTreeMap, time::Duration};
 
 use strongroom_proto::peer::{PingDistrict, PingLines};
 use strongroom_topology::{NodeRow, NodeState};
-use strongroom_types::NodeId;
 
-use crate::{meter::Meter, node::Node};
+use super::seen::Meters;
+use crate::node::Node;
 
 /// A round trip is delayed if it takes half as long again as on idle lines, and this much more.
 const JITTER: Duration = Duration::from_millis(5);
-
-/// The bytes sent to each peer and received from it, over five seconds.
-pub(super) type Meters = BTreeMap<NodeId, [Meter<6>; 2]>;
 
 pub(super) fn measure_own_report(node: &Node, meters: &mut Meters) -> PingLines {
     let nodes = node.directory.nodes();

@@ -2,8 +2,11 @@
 
 use strongroom_proto::peer::PingDistrict;
 
-use super::*;
-use crate::line_states::{FREE, UNKNOWN};
+use super::{
+    seen::{BREAK_MS, CONCERN_MS, Lines},
+    *,
+};
+use crate::line_states::{FREE, FULL, UNKNOWN};
 
 /// Node n stands in district dn. `change` gets each node's number and its calls to another.
 fn reports_for_districts(districts: u64, change: impl Fn(u64, &mut PingDistrict)) -> Reports {

@@ -37,7 +37,7 @@ pub(super) async fn commit_as_leader(
     request: CommitForRequest,
 ) -> Result<CommitForResponse, Status> {
     let ward = NodeId(request.node_id);
-    let refused = || status::from_refusal(&crate::storage::not_steward_refusal(ward, caller));
+    let refused = || status::from_refusal(&crate::storage::calls::not_steward_refusal(ward, caller));
     let row = node.directory.node(ward).filter(|row| !row.kind.serves_catalogue()).ok_or_else(refused)?;
     if node.call_peer(&row, PingRequest::default(), PING_TIMEOUT).await?.steward_node_id != caller.0 {
         return Err(refused());

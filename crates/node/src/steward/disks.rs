@@ -14,13 +14,13 @@ use strongroom_shardstore::{
 use strongroom_topology::NodeRow;
 use strongroom_types::{Cite, DiskId, Message, Reason, Refusal, msg, rows::encode};
 
-use super::Ward;
 use crate::{
     disk_states::{FULL, IN_SERVICE, REBUILDING},
     member::Member,
     remote_shards::{RemoteShards, ShardDeadlines},
     site::{Disks, NotErased, Trust},
     storage::calls::{self, Call, Failed, Listed, Trusted},
+    wards::Ward,
 };
 
 /// Long enough for a large erasure, or a sector that takes minutes to fail. The jobs of a dead ward end much sooner,

@@ -9,7 +9,8 @@ use strongroom_shardstore::{
 };
 use strongroom_topology::ScrubRow;
 use strongroom_types::{
-    ChunkIndex, DiskId, EraseList, ItemId, PlacementEpoch, Reason, ShardIndex, TreeHash, UploadEpoch, VolumeId,
+    ChunkIndex, Cite, DiskId, EraseList, ItemId, NodeId, PlacementEpoch, Reason, Refusal, ShardIndex, TreeHash,
+    UploadEpoch, VolumeId, msg,
 };
 
 /// What a check-in tells a storage node about itself.
@@ -164,4 +165,9 @@ fn pack_consistency(proof: ConsistencyProof) -> Consistency {
 
 pub(super) fn unpack_consistency((old_size, new_size, hashes): Consistency) -> ConsistencyProof {
     ConsistencyProof { old_size, new_size, hashes }
+}
+
+/// A retry may succeed: the storage node chooses again when its steward fails.
+pub(crate) fn not_steward_refusal(node: NodeId, caller: NodeId) -> Refusal {
+    Refusal::new(Reason::NoLeader, Cite::NONE, msg!("caller-not-steward", node, caller), msg!("hint-retry-shortly"))
 }

@@ -74,7 +74,7 @@ impl Storage {
     async fn answer_steward_request(&self, request: Request<KeepRequest>) -> Result<Response<KeepResponse>, Status> {
         let caller = peer::require_calling_node(&request)?;
         if self.lock_state().steward != Some(caller) {
-            return Err(status::from_refusal(&super::not_steward_refusal(self.member.id, caller)));
+            return Err(status::from_refusal(&super::calls::not_steward_refusal(self.member.id, caller)));
         }
         let call = minicbor::decode(&request.get_ref().call_cbor);
         let answer = self.run_steward_call(call.map_err(|error| Status::invalid_argument(error.to_string()))?).await;

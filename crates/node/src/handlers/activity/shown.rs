@@ -17,11 +17,19 @@ use strongroom_custody::field::{
 use strongroom_profile::figures::Month;
 use strongroom_proto::activity::{ActivityReport as WireReport, *};
 
-use super::{
-    super::{catalog::prompt_to_wire, wire::text_or_empty},
-    Fixity,
-};
+use super::super::{catalog::prompt_to_wire, wire::text_or_empty};
 use crate::handlers::prelude::*;
+
+/// State of the shards of an activity's items.
+#[derive(Clone, Copy)]
+pub(super) enum Fixity {
+    /// No shard waits for repair.
+    Good,
+    /// The number of shards that wait for repair, plus one for each lost item.
+    Bad(u32),
+    /// There are too many shards to check in one call, or too many of their disks are unreachable.
+    Unknown,
+}
 
 pub(super) fn report_to_wire(
     row: &ActivityRow,

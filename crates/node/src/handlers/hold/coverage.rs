@@ -13,7 +13,7 @@ use strongroom_ledger::tree;
 use strongroom_proto::hold::{Coverage, Widening};
 use tokio::time::Instant;
 
-use crate::handlers::{concerned::Concerned, masking, prelude::*, record, recording};
+use crate::handlers::{concerned::Concerned, item_rights, masking, prelude::*, record};
 
 const LISTED_MAX: usize = 1000;
 const WIDENINGS_MAX: usize = 100;
@@ -39,7 +39,7 @@ pub(super) fn hold_coverage(look: &ReadContext<'_>, hold: &HoldRow) -> Result<Co
             break;
         }
         let Some(row) = ITEMS.read(look.rows, &id)? else { continue };
-        if recording::may_access_stored_or_gone_item(look, id)?
+        if item_rights::may_access_stored_or_gone_item(look, id)?
             && masking::masked_hold_ids(look, id, &keepers.for_item(id, &row)?)?
                 .iter()
                 .any(|name| name == hold.id.as_str())

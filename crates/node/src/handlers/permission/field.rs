@@ -17,12 +17,9 @@ use strongroom_custody::{
 };
 use strongroom_profile::figures::Month;
 
-use super::{
-    Drafts,
-    trial::{
-        Trial, hidden_refusal, placeholder_item_id, placeholder_text, treat_not_found_as_undecided,
-        try_until_one_allowed, undecided_refusal,
-    },
+use super::trial::{
+    Drafts, Trial, hidden_refusal, placeholder_item_id, placeholder_text, treat_not_found_as_undecided,
+    try_until_one_allowed, undecided_refusal,
 };
 use crate::handlers::prelude::*;
 

@@ -18,12 +18,9 @@ use strongroom_profile::{
 };
 use strongroom_types::SessionId;
 
-use super::{
-    Drafts,
-    trial::{
-        Trial, hide_refusal_unless_wrong_state, invalid_field_refusal, placeholder_item_id, placeholder_text,
-        treat_not_found_as_undecided, try_until_one_allowed, try_until_refusal_repeats,
-    },
+use super::trial::{
+    Drafts, Trial, hide_refusal_unless_wrong_state, invalid_field_refusal, placeholder_item_id, placeholder_text,
+    treat_not_found_as_undecided, try_until_one_allowed, try_until_refusal_repeats,
 };
 use crate::handlers::{self, prelude::*};
 

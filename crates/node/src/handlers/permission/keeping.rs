@@ -19,9 +19,8 @@ use strongroom_custody::{
 use strongroom_profile::Profile;
 use strongroom_types::{BatchId, RemovalId};
 
-use super::{
-    Drafts,
-    trial::{Trial, placeholder_text, treat_not_found_as_undecided, try_until_one_allowed, undecided_refusal},
+use super::trial::{
+    Drafts, Trial, placeholder_text, treat_not_found_as_undecided, try_until_one_allowed, undecided_refusal,
 };
 use crate::handlers::{disposal::require_visible, prelude::*};
 

@@ -10,12 +10,9 @@ use strongroom_custody::{
 };
 use strongroom_profile::acts::RequestAct;
 
-use super::{
-    Drafts,
-    trial::{
-        Trial, hidden_refusal, hide_refusal_unless_wrong_state, placeholder_text, try_until_one_allowed,
-        undecided_refusal,
-    },
+use super::trial::{
+    Drafts, Trial, hidden_refusal, hide_refusal_unless_wrong_state, placeholder_text, try_until_one_allowed,
+    undecided_refusal,
 };
 use crate::handlers::prelude::*;
 

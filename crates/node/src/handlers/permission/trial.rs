@@ -20,6 +20,9 @@ use strongroom_types::{Cite, Rule};
 
 use crate::handlers::prelude::*;
 
+/// Acts, each with the function that drafts its command and has it decided.
+pub(super) type Drafts = &'static [(Act, fn(&Trial<'_>) -> Result<(), Stop>)];
+
 /// The rows that one action may read. Rules check before they work, so what is cut off is mostly the work.
 const ROWS_MAX: usize = 50_000;
 

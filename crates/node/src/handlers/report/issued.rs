@@ -10,8 +10,8 @@ use strongroom_profile::figures::Month;
 use strongroom_proto::report::{self as wire, IssueReportRequest, ShowReportRequest, ShowReportResponse};
 
 use super::{
-    parse_authorized_unit,
     sums::{Scope, Sums},
+    unit::parse_authorized_unit,
     walk::{Among, Period},
 };
 use crate::handlers::prelude::*;

@@ -11,7 +11,7 @@ use strongroom_profile::figures::Month;
 use strongroom_proto::activity::{LateActivity, ListLateRequest, ListLateResponse};
 
 use super::{
-    parse_authorized_unit,
+    unit::parse_authorized_unit,
     walk::{self, Begun, Period, Place},
 };
 use crate::handlers::prelude::*;
