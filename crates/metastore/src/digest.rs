@@ -24,7 +24,6 @@ pub struct SignedStateSummary {
 mod tests {
     use openraft::CommittedLeaderId;
 
-    use super::*;
     use crate::{live::Applied, raft::LogId};
 
     #[test]
