@@ -3,13 +3,14 @@
 use std::{collections::VecDeque, fmt::Debug, iter, pin::Pin, task::Waker};
 
 use http_body::{Body as _, Frame};
+use prost::Message as _;
 use tonic::{
     Code,
     codec::EncodeBody,
     codegen::tokio_stream::{self, StreamExt},
 };
 
-use super::*;
+use super::{carrier::SHARED_BYTES_MIN, *};
 use crate::ingest::UploadHeader;
 
 struct Frames(VecDeque<Bytes>);
