@@ -9,7 +9,7 @@ use strongroom_proto::cluster::{ClassRisk, PlanMachineResponse, RemovedMedium};
 use strongroom_proto::typed;
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown;
-use strongroom_types::{Joint, Message, msg};
+use strongroom_types::{DiskId, Joint, Message, msg};
 
 pub(crate) fn show_machine_change_plan(globals: &Globals, planned: &PlanMachineResponse) -> Result<(), Failure> {
     let mut json = json::message_to_json(planned);
@@ -81,7 +81,7 @@ pub(super) fn catalogue_loss_warnings(planned: &PlanMachineResponse) -> impl Ite
 /// What is still on the media that a change takes out of the cluster, and what must become of them.
 pub(super) fn describe_removed_media(media: &[RemovedMedium]) -> Vec<Message> {
     let told = |one: &RemovedMedium| {
-        let medium = super::status::disk_or_replica_name(one);
+        let medium = disk_or_replica_name(one);
         let node = &one.node;
         match (one.disk_id.is_empty(), one.holds_data) {
             (true, _) => msg!("removed-replica-holds-keys", node),
@@ -145,4 +145,11 @@ fn describe_counts_by_spares(unreadable: u64, counts: &[u64], told: fn(u64, usiz
     let unreadable = (unreadable > 0).then(|| msg!("risk-unreadable", count = unreadable));
     let counts = counts.iter().enumerate().filter(|(_, count)| **count > 0);
     unreadable.into_iter().chain(counts.map(|(spares, count)| told(*count, spares))).collect()
+}
+
+pub(super) fn disk_or_replica_name(medium: &RemovedMedium) -> Message {
+    match DiskId::try_from(&medium.disk_id[..]) {
+        Ok(disk) => msg!("the-disk-to-erase", disk),
+        Err(_) => msg!("the-replica-of-node", node = medium.node),
+    }
 }

@@ -16,7 +16,7 @@ use strongroom_topology::NodeKind;
 use strongroom_types::states::KeyPlace;
 use strongroom_types::{DiskId, Joint, Message, limits, msg};
 
-use super::risks::{show_losses_survived_by_class, time_left_cell};
+use super::risks::{disk_or_replica_name, show_losses_survived_by_class, time_left_cell};
 use super::{line, maintenance, rules, views};
 
 /// After this, the status is shown without the end of the repair.
@@ -126,13 +126,6 @@ fn show_absent_media(page: &mut Page, status: &ShowStatusResponse) {
     }
     if status.unaccounted_media.iter().any(|medium| medium.closed_as_lost) {
         page.write_message(msg!("hint-sign-fate-when-known"));
-    }
-}
-
-pub(super) fn disk_or_replica_name(medium: &RemovedMedium) -> Message {
-    match DiskId::try_from(&medium.disk_id[..]) {
-        Ok(disk) => msg!("the-disk-to-erase", disk),
-        Err(_) => msg!("the-replica-of-node", node = medium.node),
     }
 }
 
