@@ -31,10 +31,11 @@ use tonic::{Request, Response, Status};
 
 use crate::broken;
 use crate::context::Context;
-use crate::decision::SignedCall;
 use crate::error::ClientError;
 use crate::gateways::Gateways;
-use crate::login::LoginToken;
+use crate::idempotency::new_idempotency_key;
+use crate::login_token::LoginToken;
+use crate::signed_call::SignedCall;
 pub(crate) use attempts::{Attempts, PAUSE_LONGEST};
 use attempts::{PUT_OFF_HOLDS, Verdict};
 use handshake::{Handshakes, Method};
@@ -664,19 +665,9 @@ fn ensure_idempotency_key<Q: Call>(request: &mut Q) -> Option<&str> {
     Some(key)
 }
 
-/// A new key for one logical operation.
-pub(crate) fn new_idempotency_key() -> IdempotencyKey {
-    hex::encode(rand::random::<[u8; 16]>()).parse().expect("32 hexadecimal digits are a name")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn keys_differ() {
-        assert_ne!(new_idempotency_key(), new_idempotency_key());
-    }
 
     #[tokio::test]
     async fn a_call_that_the_node_lacks_asks_for_an_upgrade() {

@@ -36,8 +36,9 @@ use strongroom_types::{
 };
 use tokio::sync::mpsc;
 
-use crate::call::{Client, new_idempotency_key};
+use crate::call::Client;
 use crate::error::{ClientError, ExitKind};
+use crate::idempotency::new_idempotency_key;
 use part::{Part, Wanted};
 use strongroom_files::file;
 

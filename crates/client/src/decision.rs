@@ -22,12 +22,7 @@ use strongroom_types::{
 
 use crate::call::Client;
 use crate::error::ClientError;
-
-/// A request that the person who decides must sign.
-pub trait SignedCall: Call {
-    /// The text that they sign.
-    fn assent(&self) -> Result<DecisionText, Refusal>;
-}
+use crate::signed_call::SignedCall;
 
 /// Any request that is signed: a [`SignedCall`], or one whose text needs a look at the cluster.
 pub trait SignableCall: Call + Sync {

@@ -23,6 +23,7 @@ mod relay;
 mod small;
 mod station;
 mod stream;
+mod whole;
 mod window;
 mod wire;
 

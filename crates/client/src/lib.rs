@@ -21,9 +21,12 @@ mod described;
 mod disposal;
 mod effect;
 mod gateways;
+mod idempotency;
 mod inspection;
 mod login;
+mod login_token;
 mod replacing;
+mod signed_call;
 mod twin_request;
 
 pub mod reading;
@@ -40,7 +43,7 @@ mod testing;
 pub use call::{Client, ClientSettings, ConfirmSigning, FirstRows, LearnedAddresses};
 pub use context::{Context, ContextError, ContextFile, IdentityFiles};
 pub use copy_out::{CopiedItem, CopyOutError, CopyOutProgress, CopyOutResult, RemovalHandOverResult};
-pub use decision::{SignableCall, SignedCall};
+pub use decision::SignableCall;
 pub use disposal::disposable_items;
 pub use effect::LooseningCall;
 pub use error::{ClientError, ExitKind};
@@ -49,5 +52,7 @@ pub use ingest::{
     Batches, IngestError, IngestOptions, IngestProgress, IngestedItem, OriginalDetails, ReceiptDestination,
     ReceiptFacts, ReceiptVerifier, SealedDescription, UploadStateFolder,
 };
-pub use login::{AgreedDecisionText, AskedNode, LoginToken, generate_invitation_code};
+pub use login::{AgreedDecisionText, AskedNode, generate_invitation_code};
+pub use login_token::LoginToken;
 pub use reading::RangeReader;
+pub use signed_call::SignedCall;

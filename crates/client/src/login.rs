@@ -4,13 +4,12 @@ use std::time::Duration;
 
 use futures::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use prost::Message as _;
-use sha2::{Digest as _, Sha256};
 use strongroom_proto::{
     PASSKEY_HEADER,
-    identity::{Assertion, OpenLoginRequest, PlanSigningRequest, PlanSigningResponse, WhoAmIRequest},
+    identity::{Assertion, PlanSigningRequest, PlanSigningResponse, WhoAmIRequest},
     rpc::Call,
 };
-use strongroom_types::{DecisionText, ErrorKind, IdempotencyKey, Sha256Digest, msg};
+use strongroom_types::{DecisionText, ErrorKind, IdempotencyKey, msg};
 use tonic::metadata::MetadataValue;
 
 use crate::{call::Client, decision::SignableCall, error::ClientError};
@@ -19,46 +18,6 @@ use crate::{call::Client, decision::SignableCall, error::ClientError};
 const ASKED_AT_ONCE: usize = 4;
 /// How long each of them is tried.
 const NODE_TIMEOUT: Duration = Duration::from_secs(8);
-
-/// The secret of a login. It counts only together with the certificate of the console that opened the login.
-#[derive(Clone, PartialEq, Eq, Hash)]
-pub struct LoginToken([u8; 32]);
-
-impl LoginToken {
-    #[must_use]
-    pub fn generate() -> Self {
-        Self(rand::random())
-    }
-
-    #[must_use]
-    pub const fn new(bytes: [u8; 32]) -> Self {
-        Self(bytes)
-    }
-
-    /// Its bytes, for a cookie.
-    #[must_use]
-    pub const fn as_bytes(&self) -> &[u8; 32] {
-        &self.0
-    }
-
-    /// What the cluster is told of it when the login opens.
-    #[must_use]
-    pub fn digest(&self) -> Sha256Digest {
-        Sha256Digest::new(Sha256::digest(self.0).into())
-    }
-
-    /// The decision that opens its login.
-    #[must_use]
-    pub fn open_login_request(&self) -> OpenLoginRequest {
-        OpenLoginRequest { token_sha256: self.digest().into(), ..Default::default() }
-    }
-}
-
-impl std::fmt::Debug for LoginToken {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("LoginToken").finish_non_exhaustive()
-    }
-}
 
 /// Draws the twelve digits of an invitation.
 #[must_use]

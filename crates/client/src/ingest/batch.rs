@@ -25,7 +25,7 @@ use super::reading::Reader;
 use super::receipt::Places;
 use super::station::{self, EntryName, Note, UploadStateFolder};
 use super::window::size_with_overhead;
-use super::{Batches, small};
+use super::{Batches, whole};
 use crate::call::{Attempts, Client};
 use crate::error::ClientError;
 
@@ -92,7 +92,7 @@ fn prepare_requests_and_keys(members: Vec<Member>) -> Option<(Vec<Member>, Vec<I
     let read = members.into_iter().filter(|member| !member.answer.is_closed()).filter_map(|member| {
         let (state, note) = member.station.plan_upload(&member.name, member.fingerprint.clone()).ok()?;
         let key = format!("{}{}", state.key, member.key_ending);
-        let request = small::read_into_request(&member.reader, key, member.description.clone()).ok()?;
+        let request = whole::read_into_request(&member.reader, key, member.description.clone()).ok()?;
         notes.extend(note);
         Some((member, request))
     });

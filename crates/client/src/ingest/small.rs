@@ -1,18 +1,17 @@
 //! One small original: in a call of its own, or as a member of a batch.
 
-use std::io;
 use std::sync::Arc;
 
 use prost::Message as _;
 use strongroom_proto::convert::parse_fixed_bytes;
-use strongroom_proto::ingest::{IngestOriginalRequest, IngestOriginalResponse, OriginalDescription};
+use strongroom_proto::ingest::IngestOriginalResponse;
 use strongroom_types::{IdempotencyKey, ItemDigest, Message};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 
 use super::batch::{Member, Verified};
-use super::reading::Reader;
 use super::station::{self, Entry, EntryName, SealedOriginal};
+use super::whole;
 use super::window::size_with_overhead;
 use super::{
     Batches, Ingest, IngestError, IngestOptions, IngestProgress, IngestedItem, Stored, item_from_receipt,
@@ -30,7 +29,7 @@ impl Ingest<'_> {
     ) -> Result<Stored, IngestError> {
         let key = key.to_string();
         let description = self.description_to_wire();
-        let request = self.run_on_reader_thread(|reader| read_into_request(reader, key, description)).await?;
+        let request = self.run_on_reader_thread(|reader| whole::read_into_request(reader, key, description)).await?;
         progress(IngestProgress::Sealing);
         self.check_digest_in_response(self.ask_through_outages(progress, request).await?)
     }
@@ -136,17 +135,4 @@ impl Ingest<'_> {
         let receipt = Some(sealed.receipt).filter(|receipt| !receipt.is_empty());
         Ok(Stored { item, receipt, was_there: sealed.was_there })
     }
-}
-
-/// Reads the whole original into its request. Blocks.
-pub(super) fn read_into_request(
-    reader: &Reader,
-    idempotency_key: String,
-    description: OriginalDescription,
-) -> io::Result<IngestOriginalRequest> {
-    let data = reader.read_all()?;
-    let digests = reader.final_digests()?;
-    let blake3 = digests.blake3.into();
-    let sha256 = digests.sha256_bytes();
-    Ok(IngestOriginalRequest { idempotency_key, original: Some(description), data, blake3, sha256 })
 }

@@ -21,7 +21,7 @@ use strongroom_types::{ActivityId, ClusterId, IdempotencyKey, ItemDigest, ItemId
 use tokio::sync::OwnedMutexGuard;
 
 use super::{IngestError, OriginalDetails};
-use crate::call::new_idempotency_key;
+use crate::idempotency::new_idempotency_key;
 use strongroom_files::file::{self, FileState};
 
 /// A station's folder, and which originals it has in hand. Methods that use the folder block.
