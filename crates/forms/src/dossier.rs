@@ -22,6 +22,7 @@ use crate::{
     },
     form::refuse_empty_fields,
     nature,
+    numbers::format_number_ranges,
     records::{Reader, items, uses},
 };
 
@@ -466,16 +467,6 @@ fn approval_text(reader: &Reader<'_>, approval: &Approval) -> String {
     let role = reader.word_for_code(Of::Role, &approval.role);
     let at = time(approval.approved_at_unix_ms);
     format!("{}（{role}{mandate}），{at}{how}，存证条目 {}", approval.approver, approval.record_seq)
-}
-
-/// `1–3、7` for 1, 2, 3 and 7: a label has little room.
-pub(crate) fn format_number_ranges(numbers: &[&str]) -> String {
-    let numbers: Vec<usize> = numbers.iter().filter_map(|number| number.parse().ok()).collect();
-    let range = |run: &[usize]| match run {
-        [first, .., last] => format!("{first}–{last}"),
-        _ => run[0].to_string(),
-    };
-    numbers.chunk_by(|before, next| before.checked_add(1) == Some(*next)).map(range).collect::<Vec<_>>().join("、")
 }
 
 #[cfg(test)]

@@ -19,7 +19,9 @@ mod facts;
 mod form;
 
 mod dossier;
+mod fetch;
 mod nature;
+mod numbers;
 mod records;
 
 mod csv;
@@ -33,9 +35,8 @@ mod tests;
 pub use dossier::RequestDossier;
 pub use error::FormError;
 pub use facts::{DISC_NO, Facts, FieldValues};
+pub use fetch::fetch_form_facts;
 pub use form::Form;
 pub use kind::{Kind, SubjectKind};
 pub use printer::{Printer, TEMPLATES};
-pub use records::{
-    FormSubject, fetch_form_facts, items::verdict_label_name_for_case, transcript::fetch_facts_of_sealed,
-};
+pub use records::{FormSubject, items::verdict_label_name_for_case, transcript::fetch_facts_of_sealed};

@@ -8,9 +8,8 @@ use strongroom_types::MediaType;
 
 use crate::{
     FieldValues,
-    dossier::format_number_ranges,
     facts::{distinct_nonempty, first_filled, values},
-    records::format_duration,
+    numbers::{format_duration, format_number_ranges},
 };
 
 /// Each method's name, and what it does to an original.

@@ -1,15 +1,14 @@
 //! Reads what a form says, by the calls that every client has.
 
+pub(crate) mod activity;
+pub(crate) mod device;
+pub(crate) mod inspection;
 pub(crate) mod items;
+pub(crate) mod keeping;
+pub(crate) mod transcript;
 pub(crate) mod uses;
 
-mod activity;
-mod device;
-mod inspection;
-mod keeping;
-pub(crate) mod transcript;
-
-use std::{collections::BTreeMap, pin::Pin, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc};
 
 use strongroom_client::{Client, ClientError};
 use strongroom_i18n::chinese;
@@ -19,7 +18,6 @@ use strongroom_profile::{
 };
 use strongroom_proto::{
     admin::{ListUnitsRequest, ShowProfileRequest, Unit},
-    convert,
     package::{ListPackagesRequest, Package},
     request::ShowRequestRequest,
     rpc::{Call, Paged},
@@ -27,7 +25,7 @@ use strongroom_proto::{
 use strongroom_types::{Reason, Refusal, RequestId, ToMessage, UnixMillis, msg};
 
 use crate::{
-    Facts, FormError, Kind, RequestDossier, SubjectKind,
+    Facts, FormError,
     facts::{Agency, distinct_nonempty, text_or, time},
 };
 
@@ -37,48 +35,12 @@ const ROWS_MAX: usize = 5000;
 /// The subject of a requested form.
 #[derive(Clone, Debug, Default)]
 pub struct FormSubject {
-    /// Its number or name; [`Kind::subject_kind`] says of what.
+    /// Its number or name; [`Kind::subject_kind`](crate::Kind::subject_kind) says of what.
     pub subject: String,
     /// For registers: from the first instant, until before the second.
     pub period: Option<(UnixMillis, UnixMillis)>,
     /// For a hold, which has no unit: one of the agency that issues the form.
     pub unit: Option<String>,
-}
-
-type Reading<'a, T> = Pin<Box<dyn Future<Output = Result<T, FormError>> + Send + 'a>>;
-
-/// Reads the records of a form.
-pub fn fetch_form_facts<'a>(client: &'a Client, kind: Kind, about: &'a FormSubject) -> Reading<'a, Facts> {
-    Box::pin(async move {
-        let reader = &mut Reader::new(client).await?;
-        let subject = about.subject.as_str();
-        let is_request = kind.subject_kind() == SubjectKind::Case
-            && subject.starts_with("REQ-")
-            && subject.parse::<RequestId>().is_ok();
-        match if is_request { SubjectKind::Request } else { kind.subject_kind() } {
-            SubjectKind::Request => {
-                let request = convert::parse_text("request", subject)?;
-                let dossier = RequestDossier::fetch_with_reader(reader, request).await?;
-                // The approval of a copy must not be printed as one to publish.
-                if kind == Kind::PublishApproval && !dossier.form_kinds().contains(&kind) {
-                    return Err(Refusal::invalid(msg!("request-not-for-publication", request = subject)).into());
-                }
-                if matches!(kind, Kind::DiscLabel | Kind::DiscRecord) {
-                    return Ok(dossier.facts_of_discs(kind, &reader.fetch_packages(request).await?));
-                }
-                Ok(dossier.facts_for_form(kind))
-            }
-            SubjectKind::Case => items::fetch_case_facts(reader, subject).await,
-            SubjectKind::Unit if kind == Kind::ArchiveEntry => items::fetch_unit_facts(reader, about).await,
-            SubjectKind::Unit => uses::fetch_form_facts(reader, kind, about).await,
-            SubjectKind::Device => device::fetch_form_facts(reader, kind, about).await,
-            SubjectKind::Activity => activity::fetch_form_facts(reader, kind, subject).await,
-            SubjectKind::Inspection => inspection::fetch_form_facts(reader, subject).await,
-            SubjectKind::Disposal => keeping::fetch_disposal_facts(reader, subject).await,
-            SubjectKind::Transcript => transcript::fetch_facts_of_copied_file(reader, about).await,
-            SubjectKind::Hold => keeping::fetch_hold_facts(reader, about).await,
-        }
-    })
 }
 
 impl FormSubject {
@@ -138,7 +100,7 @@ impl<'a> Reader<'a> {
     }
 
     /// The packages of a request, newest first. An officer may print its forms before the hand-out, and may list none.
-    async fn fetch_packages(&self, request: RequestId) -> Result<Vec<Package>, FormError> {
+    pub(crate) async fn fetch_packages(&self, request: RequestId) -> Result<Vec<Package>, FormError> {
         let request_id = request.to_string();
         let shown = self.call(ShowRequestRequest { request_id: request_id.clone() }).await?.request;
         if shown.is_none_or(|request| request.uses == 0) {
@@ -189,9 +151,4 @@ impl<'a> Reader<'a> {
         let word = self.words.iter().find(|word| word.of == of && word.code == code);
         word.map_or_else(|| chinese::word_for_code(of.name(), code), |word| word.words.clone())
     }
-}
-
-/// Hours, minutes and seconds.
-pub(crate) fn format_duration(ms: u64) -> String {
-    format!("{:02}:{:02}:{:02}", ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60)
 }

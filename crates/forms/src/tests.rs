@@ -6,8 +6,8 @@ use strongroom_profile::Profile;
 
 use crate::{
     Facts, FieldValues, Form, FormError, Kind, Printer,
-    dossier::format_number_ranges,
     facts::{Agency, values},
+    numbers::format_number_ranges,
 };
 
 const PROFILES: [&str; 5] = [

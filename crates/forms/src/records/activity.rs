@@ -3,18 +3,19 @@
 use bytes::Bytes;
 use strongroom_i18n::chinese;
 use strongroom_proto::{
-    activity::{Activity, Exemption, Gap, Interruption, ShowActivityRequest, Statement},
+    activity::{Exemption, Gap, Interruption, ShowActivityRequest, Statement},
     convert,
 };
 use strongroom_types::{Refusal, msg};
 
-use super::{Reader, format_duration, items};
+use super::{Reader, items};
 use crate::{
     Facts, FieldValues, FormError, Kind,
     facts::{distinct_nonempty, format_optional_time, set_printed_text, text_or, time, values},
+    numbers::format_duration,
 };
 
-pub(super) async fn fetch_form_facts(reader: &mut Reader<'_>, kind: Kind, id: &str) -> Result<Facts, FormError> {
+pub(crate) async fn fetch_form_facts(reader: &mut Reader<'_>, kind: Kind, id: &str) -> Result<Facts, FormError> {
     let report = convert::require_field(
         "report",
         reader.call(ShowActivityRequest { activity_id: id.to_owned() }).await?.report,
@@ -24,7 +25,7 @@ pub(super) async fn fetch_form_facts(reader: &mut Reader<'_>, kind: Kind, id: &s
     facts.values = values! {
         activity: id,
         department: reader.unit_name(&activity.unit_id),
-        officers: officer_names_with_certificates(&activity),
+        officers: items::officer_names_with_certificates(&activity),
         place: activity.place,
         started_at: time(activity.started_unix_ms),
         matter: activity.matter,
@@ -40,12 +41,6 @@ pub(super) async fn fetch_form_facts(reader: &mut Reader<'_>, kind: Kind, id: &s
         return Err(Refusal::invalid(msg!("activity-form-entry-missing", activity = id)).into());
     }
     Ok(facts)
-}
-
-/// Names, each with the number of the certificate.
-pub(super) fn officer_names_with_certificates(activity: &Activity) -> String {
-    let each = activity.officers.iter().map(|officer| format!("{}（{}）", officer.name, officer.certificate));
-    each.collect::<Vec<_>>().join("、")
 }
 
 async fn interruption_values(

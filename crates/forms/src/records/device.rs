@@ -15,7 +15,7 @@ use crate::{
     facts::{first_filled, format_optional_time, text_or, time, values},
 };
 
-pub(super) async fn fetch_form_facts(
+pub(crate) async fn fetch_form_facts(
     reader: &mut Reader<'_>,
     kind: Kind,
     about: &FormSubject,

@@ -8,7 +8,7 @@ use crate::{
     facts::{OR, PRINTED, distinct_nonempty, first_filled, format_period_end, set_printed_text, text_or, time, values},
 };
 
-pub(super) async fn fetch_form_facts(reader: &mut Reader<'_>, id: &str) -> Result<Facts, FormError> {
+pub(crate) async fn fetch_form_facts(reader: &mut Reader<'_>, id: &str) -> Result<Facts, FormError> {
     let inspection = match id.trim_start_matches('#').parse() {
         Ok(target_record_seq) => InspectionRef { target_record_seq, ..Default::default() },
         Err(_) => InspectionRef { draw_id: id.to_owned(), ..Default::default() },

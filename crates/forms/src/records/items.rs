@@ -7,7 +7,7 @@ use strongroom_i18n::{Lang, chinese, naming};
 use strongroom_profile::words::{DISOWNED, DISOWNED_NOTE, NAME_SEPARATORS, NOT_SHOWN, Of, VERDICT};
 use strongroom_proto::ingest::MediaFacts;
 use strongroom_proto::{
-    activity::{ActivityReport, ShowActivityRequest},
+    activity::{Activity, ActivityReport, ShowActivityRequest},
     admin::{Device, ListDevicesRequest},
     case::{Case, ListCaseItemsRequest, ShowCaseRequest},
     catalog::{Item, ShowItemRequest},
@@ -19,11 +19,12 @@ use strongroom_types::MediaType;
 use strongroom_types::media_facts::{Finding, Source};
 use strongroom_types::{DeviceId, Reason, limits};
 
-use super::{FormSubject, Reader, activity, format_duration};
+use super::{FormSubject, Reader};
 use crate::{
     Facts, FieldValues, FormError,
     facts::{OR, PRINTED, distinct_nonempty, first_filled, set_printed_text, text_or, time, values},
     nature,
+    numbers::format_duration,
 };
 
 /// Columns that a label or a register may fill. No other label comes onto a form, so none can pose as a digest or a time.
@@ -56,7 +57,7 @@ pub(crate) async fn fetch_request_facts(reader: &mut Reader<'_>, request: &Reque
     Ok(facts)
 }
 
-pub(super) async fn fetch_case_facts(reader: &mut Reader<'_>, id: &str) -> Result<Facts, FormError> {
+pub(crate) async fn fetch_case_facts(reader: &mut Reader<'_>, id: &str) -> Result<Facts, FormError> {
     let case = convert::require_field("case", reader.call(ShowCaseRequest { case_id: id.to_owned() }).await?.case)?;
     let mut facts = reader.new_facts_for_unit(&case.unit_id, &case.case_id).await?;
     let mut bound =
@@ -81,7 +82,7 @@ pub(super) async fn fetch_case_facts(reader: &mut Reader<'_>, id: &str) -> Resul
     Ok(facts)
 }
 
-pub(super) async fn fetch_unit_facts(reader: &mut Reader<'_>, about: &FormSubject) -> Result<Facts, FormError> {
+pub(crate) async fn fetch_unit_facts(reader: &mut Reader<'_>, about: &FormSubject) -> Result<Facts, FormError> {
     let mut facts = reader.new_facts_for_unit(&about.subject, &about.form_number()).await?;
     let (from_unix_ms, to_unix_ms) = about.period_bounds_ms();
     let asked = SearchItemsRequest { unit_id: facts.unit.clone(), from_unix_ms, to_unix_ms, ..Default::default() };
@@ -466,7 +467,7 @@ fn activity_cells(reader: &Reader<'_>, item: &Item, report: &ActivityReport) -> 
     let names: Vec<_> = activity.officers.iter().map(|officer| officer.name.as_str()).collect();
     let kind = reader.word_for_code(Of::Activity, &activity.kind);
     Some(values! {
-        officer: activity::officer_names_with_certificates(activity),
+        officer: officer_names_with_certificates(activity),
         officers: names.join("、"),
         recorder: describe_recorder(item, &names),
         place: text_or(phase.map_or("", |phase| phase.place.as_str()), &activity.place),
@@ -486,6 +487,12 @@ fn recorded_matter_text<'a>(kind: &'a str, item: &'a Item) -> &'a str {
 fn describe_classes(item: &Item) -> String {
     let all = if item.classes.is_empty() { item.class.clone() } else { item.classes.join(" ") };
     chinese::word_for_code("class", &all)
+}
+
+/// Names, each with the number of the certificate.
+pub(super) fn officer_names_with_certificates(activity: &Activity) -> String {
+    let each = activity.officers.iter().map(|officer| format!("{}（{}）", officer.name, officer.certificate));
+    each.collect::<Vec<_>>().join("、")
 }
 
 #[cfg(test)]

@@ -13,13 +13,14 @@ use strongroom_proto::{
 use strongroom_types::states::{DisposalFate, ErasureState};
 use strongroom_types::{DeviceId, MediumFate, NodeId};
 
-use super::{FormSubject, Reader, format_duration, items};
+use super::{FormSubject, Reader, items};
 use crate::{
     Facts, FieldValues, FormError,
     facts::{
         PRINTED, distinct_nonempty, first_filled, format_optional_time, format_period_end, set_printed_text, time,
         values,
     },
+    numbers::format_duration,
 };
 
 const FREE: &str = "无暂缓销毁，无案件要求继续保存";
@@ -27,7 +28,7 @@ const EXTENDED: &str = "提出后保存期限已延长，期满前不得销毁";
 /// The notes share a page with the signatures, so they name only so many items that stay.
 const STAYING_NAMED_MAX: usize = 8;
 
-pub(super) async fn fetch_disposal_facts(reader: &mut Reader<'_>, id: &str) -> Result<Facts, FormError> {
+pub(crate) async fn fetch_disposal_facts(reader: &mut Reader<'_>, id: &str) -> Result<Facts, FormError> {
     let shown = reader.call(ShowDisposalRequest { disposal_id: id.to_owned() }).await?;
     let batch = convert::require_field("disposal", shown.disposal)?;
     let mut facts =
@@ -118,7 +119,7 @@ pub(super) async fn fetch_disposal_facts(reader: &mut Reader<'_>, id: &str) -> R
     Ok(facts)
 }
 
-pub(super) async fn fetch_hold_facts(reader: &mut Reader<'_>, about: &FormSubject) -> Result<Facts, FormError> {
+pub(crate) async fn fetch_hold_facts(reader: &mut Reader<'_>, about: &FormSubject) -> Result<Facts, FormError> {
     let hold = convert::require_field(
         "hold",
         reader.call(ShowHoldRequest { hold_id: about.subject.clone(), with_coverage: true }).await?.hold,

@@ -22,7 +22,7 @@ pub async fn fetch_facts_of_sealed(client: &Client, item: ItemId, transcript: &T
 }
 
 /// The subject is `ITEM=FILE`: a file that was copied out, with its item.
-pub(super) async fn fetch_facts_of_copied_file(
+pub(crate) async fn fetch_facts_of_copied_file(
     reader: &mut Reader<'_>,
     about: &FormSubject,
 ) -> Result<Facts, FormError> {

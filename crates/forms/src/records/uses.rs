@@ -23,7 +23,7 @@ pub(crate) const RECEIVING_ORG: [&str; 6] =
     [APPROVED_ORG, "receiving_org", "viewer_org", "viewer_dept", "applicant_unit", "recipient"];
 const VIEWER: [&str; 2] = ["viewer", "applicant"];
 
-pub(super) async fn fetch_form_facts(
+pub(crate) async fn fetch_form_facts(
     reader: &mut Reader<'_>,
     kind: Kind,
     about: &FormSubject,
