@@ -22,9 +22,9 @@ use strongroom_types::{Joint, Message, Reason, Refusal, case_number, limits, msg
 use tokio::sync::Semaphore;
 
 use register::{Existing, Headings};
-pub use register::{Register, UnknownWords, WordMeanings};
+pub use register::{Register, UnknownWords};
 pub use sheet::is_panic_confined;
-pub use table::{ColumnChoices, Layout};
+pub use table::{ColumnChoices, Layout, WordMeanings};
 
 const LOOKUPS_AT_ONCE: usize = 16;
 const NOTED_MAX: usize = 20;

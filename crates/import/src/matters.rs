@@ -304,7 +304,7 @@ fn parse_matter(values: &Values<'_>, units: &Existing, unknown: &mut UnknownWord
     let unit = Some(values.text_or_empty("unit")?).filter(|unit| !unit.is_empty()).unwrap_or(&units.usual_unit);
     Ok(Matter {
         unit_id: units.resolve_unit(unit, unknown)?,
-        activity_id: register::validate_id::<ActivityId>(
+        activity_id: numbers::validate_id::<ActivityId>(
             values.refuse_number_as_amount("number", values.required_text("number")?)?.to_owned(),
         )
         .map_err(|it| values.problem_in_column("number", it))?,

@@ -1,7 +1,6 @@
 //! The columns of each register by the headings that offices give them, and what their cells mean.
 
 use std::collections::BTreeMap;
-use std::str::FromStr;
 
 use strongroom_client::{Client, ClientError, Failure};
 use strongroom_i18n::{chinese, offices};
@@ -12,10 +11,10 @@ use strongroom_proto::admin::{
 };
 use strongroom_proto::case::{Case, OpenCaseRequest, ShowCaseRequest};
 use strongroom_types::text::fold_lookalikes;
-use strongroom_types::{DeviceId, Joint, Message, PrincipalId, Reason, Role, ToMessage, msg};
+use strongroom_types::{DeviceId, Joint, Message, PrincipalId, Reason, Role, msg};
 
 use crate::sheet::{Cells, Sheet};
-use crate::table::numbers;
+use crate::table::{WordMeanings, numbers};
 use crate::{Entry, table};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -95,7 +94,7 @@ impl Headings {
             let mut found = <[Vec<u32>; COLUMN_COUNT]>::default();
             let mut unread = Vec::new();
             for (column, text) in cells.iter().filter_map(|(column, text)| Some((*column, text.as_text()?))) {
-                let bare = bare_heading(text);
+                let bare = table::bare_heading(text);
                 match words.iter().position(|words| words.contains(&bare)) {
                     Some(index) => found[index].push(column),
                     None => unread.push(text.clone()),
@@ -148,8 +147,6 @@ pub(crate) struct Existing {
     people: BTreeMap<String, Principal>,
 }
 
-/// The meanings that people gave to words of their file: a unit's id, a kind of device or a role.
-pub type WordMeanings = BTreeMap<String, String>;
 /// Words that mean nothing yet, each with the codes that it could mean and their names.
 pub type UnknownWords = BTreeMap<String, Vec<(String, String)>>;
 
@@ -186,7 +183,7 @@ impl Existing {
             Register::Devices => {
                 let device = Device {
                     device_type: self.resolve_code(&DeviceType::ALL.map(DeviceType::name), &what, unknown)?,
-                    device_id: validate_id::<DeviceId>(name)?,
+                    device_id: numbers::validate_id::<DeviceId>(name)?,
                     unit_id: unit_id?,
                     brand_model: if model.contains(&brand) {
                         model
@@ -217,7 +214,7 @@ impl Existing {
                 let mut roles = roles.into_iter().collect::<Result<Vec<_>, _>>()?;
                 roles.sort();
                 roles.dedup();
-                let principal_id = validate_id::<PrincipalId>(name)?;
+                let principal_id = numbers::validate_id::<PrincipalId>(name)?;
                 Entry::Person(ListedPerson {
                     principal_id,
                     roles,
@@ -305,11 +302,6 @@ impl Existing {
     }
 }
 
-/// A heading without its marks, as in `*设备编号（必填）`.
-pub(crate) fn bare_heading(text: &str) -> String {
-    fold_lookalikes(text.split(['(', '（']).next().unwrap_or(text).trim_matches('*'))
-}
-
 /// The case with this number in any spelling. The cluster's refusal names the one that it has.
 pub(crate) async fn find_case(client: &Client, number: &str) -> Result<Option<Case>, ClientError> {
     let show = |number: &str| Box::pin(client.ask(ShowCaseRequest { case_id: number.to_owned() }));
@@ -322,11 +314,6 @@ pub(crate) async fn find_case(client: &Client, number: &str) -> Result<Option<Ca
         }
         shown => Ok(shown?.case),
     }
-}
-
-pub(crate) fn validate_id<T: FromStr<Err: ToMessage>>(name: String) -> Result<String, Message> {
-    name.parse::<T>().map_err(|error| error.to_message())?;
-    Ok(name)
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Reads another system's export by its headings, row by row. A column is found by its usual headings, or as people map it.
 
 pub(crate) mod numbers;
+mod placeholders;
 #[cfg(test)]
 mod readings;
 mod times;
@@ -14,10 +15,10 @@ use serde::{Deserialize, Serialize};
 use strongroom_client::Failure;
 use strongroom_types::{Joint, Message, msg, text::fold_lookalikes};
 
-use crate::register::{self, WordMeanings};
 use crate::sheet::{self, Cell, Cells, Limits, Row, Width};
+pub(crate) use placeholders::{means_no_case, means_nothing};
 pub(crate) use times::{DAY, END_DAY, LENGTH};
-pub(crate) use values::{Values, means_no_case, means_nothing};
+pub(crate) use values::Values;
 
 /// A sheet's headings come within so many rows. Titles stand above them.
 const TITLE_ROWS_MAX: usize = 10;
@@ -30,6 +31,9 @@ pub(crate) struct Column {
     pub(crate) headings: &'static str,
     pub(crate) is_needed: bool,
 }
+
+/// The meanings that people gave to words of their file: a unit's id, a kind of device or a role.
+pub type WordMeanings = BTreeMap<String, String>;
 
 /// What people have said of an export.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -162,9 +166,8 @@ impl<'a> Wanted<'a> {
     }
 
     fn find_headings_in_two_rows(&self, upper: &Cells, lower: &Row) -> Option<Headings> {
-        let is_known = |text: &str| {
-            self.usual.contains_key(&register::bare_heading(text)) || self.mapped.contains(&fold_lookalikes(text))
-        };
+        let is_known =
+            |text: &str| self.usual.contains_key(&bare_heading(text)) || self.mapped.contains(&fold_lookalikes(text));
         self.find_headings(&two_rows::join_headings(upper, lower, &is_known)?, None)?.ok()
     }
 
@@ -178,7 +181,7 @@ impl<'a> Wanted<'a> {
                 .filter_map(|(column, cell)| if let Cell::Text(text) = cell { Some((*column, text)) } else { None })
         };
         let is_mapped = |text: &str| self.mapped.contains(&fold_lookalikes(text));
-        let usual = |text: &str| self.usual.get(&register::bare_heading(text)).copied();
+        let usual = |text: &str| self.usual.get(&bare_heading(text)).copied();
         let known = texts().filter(|(_, text)| text.len() <= 96 && (usual(text).is_some() || is_mapped(text))).count();
         let stands = |(column, heading): &(u32, String)| cells.get(column) == Some(&Cell::Text(heading.clone()));
         let are_headings = match above {
@@ -265,6 +268,11 @@ impl<'a> Wanted<'a> {
         };
         Some(headings())
     }
+}
+
+/// A heading without its marks, as in `*设备编号（必填）`.
+pub(crate) fn bare_heading(text: &str) -> String {
+    fold_lookalikes(text.split(['(', '（']).next().unwrap_or(text).trim_matches('*'))
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! Tells the number of a case or a card from what else stands in such a column.
 
-use strongroom_types::case_number::{self, has_nonzero_numeral, is_formatted_as_amount};
-use strongroom_types::{CaseId, Joint, Message, msg};
+use std::str::FromStr;
 
-use super::values::{means_no_case, means_nothing};
-use crate::register;
+use strongroom_types::case_number::{self, has_nonzero_numeral, is_formatted_as_amount};
+use strongroom_types::{CaseId, Joint, Message, ToMessage, msg};
+
+use super::placeholders::{means_no_case, means_nothing};
 
 /// Why no import opens a case of this number. It is a guess, so it does not apply to a case that exists.
 pub(crate) fn why_case_number_doubtful(number: &str) -> Option<Message> {
@@ -15,7 +16,7 @@ pub(crate) fn validate_case_id(number: &str) -> Result<String, Message> {
     if number.contains('/') {
         return Err(msg!("import-case-has-slash", case = Message::quoted(number)));
     }
-    register::validate_id::<CaseId>(number.to_owned())
+    validate_id::<CaseId>(number.to_owned())
 }
 
 /// The card to register; empty for none. A word such as 办理中 would give its holder the matters of all who wait for a card.
@@ -32,6 +33,11 @@ pub(crate) fn parse_card(said: &str) -> Result<String, Message> {
 /// Without the mark by which exports keep a spreadsheet from converting it.
 pub(crate) fn strip_export_guard(said: &str) -> &str {
     said.trim_start_matches(['\'', '`'])
+}
+
+pub(crate) fn validate_id<T: FromStr<Err: ToMessage>>(name: String) -> Result<String, Message> {
+    name.parse::<T>().map_err(|error| error.to_message())?;
+    Ok(name)
 }
 
 #[cfg(test)]

@@ -5,26 +5,13 @@ use std::collections::BTreeMap;
 use strongroom_types::case_number::{self, SEPARATORS};
 use strongroom_types::{Joint, Message, msg, text};
 
+use super::placeholders::{means_no_case, means_nothing};
 use super::{Headings, numbers};
 use crate::sheet::{Cell, Row};
-
-/// What people, databases and programs write for nothing, folded.
-const NOTHING: &str = "无|暂无|/|-|--|---|待定|不予立案|未关联|未立案|null|(null)|<null>|\\n|n/a|none|nan|nat|undefined|\
-    0000-00-00|0000-00-0000:00:00";
-/// And for no case.
-const NO_CASE: &str = "-1|(1)|1-|-1.0|0.0|未绑定|未绑定案件|未关联案件|无案件|无案号|待立案|不立案|否|空|false|na";
 
 pub(crate) struct Values<'a> {
     pub(super) headings: &'a Headings,
     pub(super) row: Row,
-}
-
-pub(crate) fn means_nothing(said: &str) -> bool {
-    is_among_words(NOTHING, said)
-}
-
-pub(crate) fn means_no_case(said: &str) -> bool {
-    means_nothing(said) || is_among_words(NO_CASE, said) || said.bytes().all(|byte| b"0-".contains(&byte))
 }
 
 impl Values<'_> {
@@ -129,11 +116,6 @@ impl Values<'_> {
     fn raw_text(&self, field: &str) -> Result<&str, Message> {
         self.cell(field).map_or(Ok(""), |cell| cell.typed_text(self.heading(field)))
     }
-}
-
-fn is_among_words(words: &str, said: &str) -> bool {
-    let said = text::fold_lookalikes(said);
-    words.split('|').any(|word| word == said)
 }
 
 fn split_on_separators(text: &str) -> Vec<&str> {

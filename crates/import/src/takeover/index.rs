@@ -13,7 +13,7 @@ use strongroom_types::{DeviceId, Message, msg, takeover};
 use super::digest;
 use crate::register::{self, Existing, UnknownWords};
 use crate::sheet::Limits;
-use crate::table::{self, Column, ColumnChoices, Layout, Values};
+use crate::table::{self, Column, ColumnChoices, Layout, Values, numbers};
 
 const FILE_BYTES_MAX: u64 = 512 << 20;
 /// The device of a row that names none.
@@ -134,7 +134,7 @@ impl Claims {
         let path = file_path_of_row(values)?;
         let given = |field| values.text_or_empty(field).map(|text| Some(text).filter(|text| !text.is_empty()));
         let unit = units.resolve_unit(given("unit")?.unwrap_or(&units.usual_unit), unknown)?;
-        let device = register::validate_id::<DeviceId>(given("device")?.unwrap_or(NO_DEVICE).to_owned());
+        let device = numbers::validate_id::<DeviceId>(given("device")?.unwrap_or(NO_DEVICE).to_owned());
         let case = values.parse_case_number("case")?;
         let times = values.parse_period()?;
         let digest = digest::parse_claimed(values.text_or_empty("digest")?)
