@@ -18,7 +18,7 @@ use strongroom_profile::words::Of;
 use strongroom_proto::{message::Message as WireMessage, typed};
 use strongroom_types::{self as ours, Message, NodeId, RecordSeq, UnixMillis};
 
-use crate::facts::LabelledTexts;
+use crate::labelled_texts::LabelledTexts;
 use crate::units::{format_duration, format_short_size};
 use crate::{Lang, agency, chinese};
 

@@ -2,19 +2,16 @@
 
 mod stored;
 
-use std::sync::LazyLock;
-
-use strongroom_profile::words::{Of, looks_like_code};
+use strongroom_profile::words::Of;
 use strongroom_types::{
     Joint, Message, UnixMillis,
-    message::{Catalogue, Language, read_locale_file},
+    message::{Catalogue, Language},
 };
 
+pub use super::catalogue::CHINESE;
+use super::terms::translate_term;
 use super::words::{self, CodeSet, reason_meaning};
 use super::{agency, version_1};
-
-/// `locales/zh.ftl`.
-pub static CHINESE: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new("zh", &[&read_locale_file("zh.ftl")]));
 
 /// Facts that are the end of a period.
 const ENDS: [&str; 6] = ["confirm by", "deadline", "due", "kept until", "until", "valid until"];
@@ -154,13 +151,6 @@ impl Language for Chinese<'_> {
     }
 }
 
-/// The word for a code: the agency's for a role, the glossary's, or the agency's for a code of its own.
-pub(crate) fn translate_term(code: &str) -> Option<&str> {
-    let word = || words::chinese_words_for_code(code).next();
-    let ours = agency::word_for_role(code).or_else(word).or_else(|| reason_meaning(code));
-    ours.or_else(|| agency::word_for_maybe_quoted_code(code)).or_else(|| strip_code_from_choice(code))
-}
-
 /// The text of a record's fact: a time, a flag, or a code of the set that has the fact's name.
 pub(crate) fn translate_fact(name: &str, text: &str) -> String {
     match parse_instant(text) {
@@ -227,14 +217,6 @@ pub fn word_for_option_value(code: &str) -> &str {
 pub fn reword_catch_all_cause(words: &str) -> String {
     let is_rest = |rest: &&str| ["原因", "情况", "情形"].iter().any(|noun| rest.ends_with(noun));
     words.strip_prefix('等').filter(is_rest).map_or_else(|| words.to_owned(), |rest| format!("其他{rest}"))
-}
-
-/// The words of a choice that is told as its code and its words: either may be typed.
-fn strip_code_from_choice(text: &str) -> Option<&str> {
-    let (code, words) = text.split_once(' ')?;
-    let is_word = words.starts_with(|letter: char| letter >= '\u{2e80}') && !words.contains(' ');
-    // A text ends its list by 等特殊情况: as a choice of its own it has no 等.
-    (looks_like_code(code) && is_word).then(|| words.strip_prefix('等').unwrap_or(words))
 }
 
 /// Several words or sentences in a row, where all of them are known.

@@ -24,6 +24,10 @@ pub mod upgrade;
 pub mod version_1;
 pub mod words;
 
+mod catalogue;
+mod labelled_texts;
+mod terms;
+
 use std::ffi::OsString;
 use std::fmt::Display;
 
@@ -69,7 +73,7 @@ impl Lang {
     pub fn catalogue(self) -> &'static Catalogue {
         match self {
             Self::En => &ENGLISH,
-            Self::Zh => &chinese::CHINESE,
+            Self::Zh => &catalogue::CHINESE,
         }
     }
 

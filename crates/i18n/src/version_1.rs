@@ -9,7 +9,7 @@ use strongroom_types::{
     msg,
 };
 
-use crate::chinese;
+use crate::terms;
 
 /// How deep sentences are looked for in sentences.
 const DEPTH_MAX: usize = 6;
@@ -117,7 +117,7 @@ impl Reader {
             (!text.contains(": ")).then(|| msg!("os-error", code, text))
         };
         let phrase = || plausible_templates(text).find_map(|found| inner.message_from_match(found));
-        chinese::translate_term(text)
+        terms::translate_term(text)
             .map(|_| Message::term(text))
             .or_else(os_error)
             .or_else(|| inner.parse_with_ending(text))
@@ -143,10 +143,10 @@ impl Reader {
         let argument = |(name, text): (&&'static str, &str)| {
             let read = match name.chars().next_back() {
                 // A state with its holder, or a node with its state.
-                _ if id == "with-remark" && *name == "subject" && chinese::translate_term(text).is_some() => {
+                _ if id == "with-remark" && *name == "subject" && terms::translate_term(text).is_some() => {
                     Message::term(text)
                 }
-                Some('*') if id == "with-remark" && chinese::translate_term(subject).is_some() => Message::text(text),
+                Some('*') if id == "with-remark" && terms::translate_term(subject).is_some() => Message::text(text),
                 Some('*') if has_words || text.is_empty() => self.parse_or_keep_text(text),
                 Some('*') => self.parse_fully_known(text)?,
                 Some('?') if *name == "field?" => Message::term(text.strip_prefix('"')?.strip_suffix('"')?),

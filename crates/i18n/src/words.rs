@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use strongroom_types::message::read_locale_file;
 
 use crate::Lang;
-use crate::chinese::CHINESE;
+use crate::catalogue::CHINESE;
 
 /// The entries `codes-…` of `zh.ftl`, in their order.
 static SETS: LazyLock<Vec<CodeSet>> = LazyLock::new(|| {
