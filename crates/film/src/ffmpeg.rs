@@ -10,6 +10,7 @@ mod check;
 mod confine;
 mod derived;
 pub mod desk;
+mod failure;
 mod installed;
 mod late;
 mod mask;

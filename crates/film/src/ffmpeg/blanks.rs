@@ -15,7 +15,7 @@ use strongroom_types::media_facts::{BLANKS_MAX, MediaFacts, Pause};
 use strongroom_types::{MediaType, msg};
 use tokio::io::AsyncReadExt as _;
 
-use super::run::launch_failure;
+use super::failure::launch_failure;
 use super::viewing::{Conversion, ProbedFile, Running};
 use super::{Offset, Track, Tracks, tracks};
 use crate::player::LocalFile;

@@ -12,8 +12,9 @@ use strongroom_types::{Message, msg};
 use tokio::time::timeout;
 
 use super::assistant::{self, Assistant};
+use super::failure::launch_failure;
 use super::late;
-use super::run::{Micros, launch_failure};
+use super::run::Micros;
 use super::streams::{PACKETS, Packet};
 use super::viewing::{Options, ProbedFile, Running, SessionItem};
 

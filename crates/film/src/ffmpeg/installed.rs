@@ -10,7 +10,7 @@ use strongroom_types::{Joint, msg};
 use tokio::sync::Mutex;
 
 use super::confine;
-use super::run::launch_failure;
+use super::failure::launch_failure;
 
 /// Releases by the version of their libavformat, which a build from git states too.
 type Release = (u32, u32);

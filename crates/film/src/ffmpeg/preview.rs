@@ -12,7 +12,8 @@ use strongroom_client::{Client, Failure};
 use strongroom_types::{ItemId, SessionId, msg};
 
 use super::confine;
-use super::run::{FORMATS, launch_failure};
+use super::failure::launch_failure;
+use super::run::FORMATS;
 use super::viewing::{self, PICTURES, Running};
 
 /// It has room for a key frame at 4K.

@@ -8,11 +8,12 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use strongroom_client::Failure;
-use strongroom_types::{msg, with_causes};
+use strongroom_types::msg;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 
 use super::InstalledFfmpeg;
 use super::confine::{self, MEMORY_GIB_MAX, Reach};
+use super::failure::launch_failure;
 
 /// Formats of recorders alone: a playlist that is named like a film would read other files, or the network.
 pub(super) const FORMATS: &str = "mov,avi,matroska,mpegts,mpeg,asf,flv,dhav,h264,hevc,wav,mp3,aac,amr,ogg,flac";
@@ -122,11 +123,6 @@ impl<'a> Job<'a> {
         let length = Duration::from_micros(self.length.map_or(0, |length| length.0.unsigned_abs()));
         TIMEOUT_MAX.min(TIMEOUT_MIN + Duration::from_secs(size_mb) + 20 * length)
     }
-}
-
-pub(super) fn launch_failure(error: std::io::Error) -> Failure {
-    Failure::from_operation_and_cause(msg!("ffmpeg-launch-failed"), with_causes!(error))
-        .or_hint(msg!("hint-install-ffmpeg"))
 }
 
 /// The first lines, without the addresses before them. The last one says only that it failed.

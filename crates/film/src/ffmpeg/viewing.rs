@@ -21,8 +21,9 @@ use tokio::process::{Child, ChildStdout, Command};
 use tokio::task::JoinSet;
 
 use super::confine::{self, Reach};
+use super::failure::launch_failure;
 use super::late::{self, SearchDepth};
-use super::run::{FORMATS, Micros, launch_failure};
+use super::run::{FORMATS, Micros};
 use super::tracks::{self, Track, TrackChoice, Tracks};
 use super::{HALF_A_MILLISECOND, InstalledFfmpeg, sound};
 use crate::player::{LocalFile, Server};

@@ -9,7 +9,8 @@ use strongroom_types::msg;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 
 use super::{STRETCH_MIN_MS, Sample, Timeline, blank_runs, unreadable_failure};
-use crate::ffmpeg::run::{Micros, launch_failure};
+use crate::ffmpeg::failure::launch_failure;
+use crate::ffmpeg::run::Micros;
 use crate::ffmpeg::viewing::{self, Options, Running};
 use crate::ffmpeg::{InstalledFfmpeg, Offset, Track, Tracks, confine};
 use crate::player::LocalFile;
