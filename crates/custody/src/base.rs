@@ -12,6 +12,7 @@ pub mod names;
 pub mod rules;
 pub(crate) mod scan;
 pub mod step;
+pub(crate) mod stored_key;
 pub(crate) mod subtable;
 
 pub use strongroom_record::{reading, record};

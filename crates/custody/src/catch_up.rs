@@ -10,8 +10,7 @@ use strongroom_types::{
 
 use crate::{
     archive::copies,
-    base::step::Stop,
-    disposal::erasure::parse_trailing_item_id,
+    base::{step::Stop, stored_key},
     field::strays,
     holders::{self, report},
     item::{
@@ -41,7 +40,9 @@ pub(crate) fn backfill_next_page(decision: &mut Decision<'_>) -> Result<(), Stop
     if let BackfillPosition::Tombstones(after) = &at {
         let (page, last) = read_page(&*decision.rows, &TOMBSTONES, after.as_ref())?;
         for (key, was) in page {
-            let (id, Some(original)) = (parse_trailing_item_id(TOMBSTONES.name, &key)?, was.size_and_digests()) else {
+            let (id, Some(original)) =
+                (stored_key::parse_trailing_item_id(TOMBSTONES.name, &key)?, was.size_and_digests())
+            else {
                 continue;
             };
             bytes::index_by_digests(decision.rows, id, &original);
@@ -83,7 +84,7 @@ pub(crate) fn backfill_next_page(decision: &mut Decision<'_>) -> Result<(), Stop
         let (page, last) = read_page(&*decision.rows, &ITEMS, after.as_ref())?;
         let mut held = BTreeSet::new();
         for (key, item) in page {
-            let id = parse_trailing_item_id(ITEMS.name, &key)?;
+            let id = stored_key::parse_trailing_item_id(ITEMS.name, &key)?;
             index_item_and_restrict_if_secret(decision, id, &item)?;
             items.insert(id);
             // Few items have a copy at a holder, and following one reads it again.

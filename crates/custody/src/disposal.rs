@@ -11,15 +11,19 @@
 //! tombstones (`burial`). Its record commits to the list of what goes: it is the permit that each disk verifies for
 //! itself ([`erasure`]). More items than a batch holds make a [`series`], which takes the same steps.
 
+pub(crate) mod batches;
 mod burial;
 mod earlier;
 pub mod erasure;
 mod judgement;
+pub(crate) mod numbers;
 pub mod removal;
+pub(crate) mod removals;
 pub mod replacement;
 mod row;
 pub mod series;
 pub mod staying;
+mod supervisors;
 
 use std::collections::BTreeSet;
 
@@ -28,14 +32,13 @@ use strongroom_profile::act::Act;
 use strongroom_types::{
     BatchId, EraseList, EraseTarget, ItemId, Message, PrincipalId, Reason, Refusal, Role, Rule, UnitId, UnixMillis,
     limits, msg,
-    rows::{RowError, Rows, Table, encode},
+    rows::{RowError, Rows, encode},
 };
 
 use crate::{
     base::{
         check::{self, check_reason, join_names},
         clock,
-        cluster::newest_first_key,
         record::{Fact, Facts},
         step::{DisposalStepRow, Stop},
     },
@@ -44,7 +47,7 @@ use crate::{
     item::{ItemRow, bytes, read_sealed, tombstone::Tombstone},
     keeping,
     registers::{
-        access::{self, PrincipalRow, require_different_person, require_within_unit, role_refusal},
+        access::{PrincipalRow, require_different_person, require_within_unit, role_refusal},
         backups,
         decision::Decision,
         freeze,
@@ -54,27 +57,14 @@ use crate::{
 };
 
 use judgement::{DroppedItem, GoingItem, Judged};
+use supervisors::SUPERVISORS_COUNT;
 
+pub use batches::{DISPOSAL_BY_ITEM, DISPOSAL_ITEMS, DISPOSALS, batch_items, read_batch};
 pub use judgement::refuse_change_since_proposal;
 pub use row::{
     ApproveDisposal, BatchItemRow, BatchRow, BatchState, DiskOfNode, ExecuteDisposal, ExecutionRow, ItemFate,
     ProposeDisposal, ProposedItem, SignDisposal, WithdrawDisposal,
 };
-
-/// Batches of disposal by number, newest first.
-pub const DISPOSALS: Table<u64, BatchRow> = Table::new(60, "disposals");
-
-/// The items of each batch.
-pub const DISPOSAL_ITEMS: Table<(BatchId, ItemId), BatchItemRow> = Table::new(61, "disposal_items");
-
-/// The pending batch or removal that lists an item. This keeps an item from being in two at once.
-pub const DISPOSAL_BY_ITEM: Table<ItemId, BatchId> = Table::new(67, "disposal_by_item");
-
-/// Roles whose holders may supervise a disposal.
-const SUPERVISORS: &[Role] = Act::DisposalSign.roles();
-
-/// How many supervisors there are.
-pub(crate) const SUPERVISORS_COUNT: usize = 2;
 
 /// Refuses if the item must be kept at `now`, and names the rule, the record and the date. For many items, load
 /// [`ReasonsToKeep`] once.
@@ -118,26 +108,9 @@ pub fn check_proposed_item_against_reasons(
     let rows = keepers.rows();
     let item = read_sealed(rows, id)?;
     require_within_unit(principal, &item.description.unit)?;
-    refuse_if_in_open_batch(rows, id)?;
+    batches::refuse_if_in_open_batch(rows, id)?;
     keepers.refuse_if_kept(id, &item, now)?;
     Ok(item)
-}
-
-/// Refuses an item that is in a batch or a removal that is not decided yet.
-pub(crate) fn refuse_if_in_open_batch(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), Stop> {
-    let Some(batch) = DISPOSAL_BY_ITEM.read(rows, &id)? else { return Ok(()) };
-    let (what, verb) = match removal::find_by_number(rows, batch)? {
-        Some(removal) => {
-            (msg!("the-removal", removal = removal.id), msg!("to-withdraw-removal-command", removal = removal.id))
-        }
-        None => (msg!("the-batch", batch), msg!("to-withdraw-batch-command", batch)),
-    };
-    refuse!(
-        InDisposal,
-        Rule::C4,
-        msg!("item-already-in-disposal", item = id, disposal = what),
-        msg!("hint-withdraw-disposal-first", command = verb)
-    )
 }
 
 /// Proposes a batch. One item that must be kept refuses the whole proposal.
@@ -181,7 +154,7 @@ fn propose_batch(
 /// A proposal under the next number, without items yet.
 fn new_proposal(decision: &Decision<'_>, proposer: &PrincipalRow, basis: &str) -> Result<BatchRow, Stop> {
     Ok(BatchRow {
-        id: BatchId(erasure::next_batch_or_removal_number(&*decision.rows)?),
+        id: BatchId(numbers::next_batch_or_removal_number(&*decision.rows)?),
         proposer: proposer.id.clone(),
         basis: basis.to_owned(),
         proposed_at: decision.wall,
@@ -199,7 +172,7 @@ fn new_proposal(decision: &Decision<'_>, proposer: &PrincipalRow, basis: &str) -
 }
 
 fn write_and_record_proposal(decision: &mut Decision<'_>, row: &BatchRow, items: Vec<ItemId>) -> Result<(), Stop> {
-    write_batch(decision.rows, row);
+    batches::write_batch(decision.rows, row);
     let mut facts = batch_facts(row);
     facts.insert(Fact::ReasonGiven, row.basis.as_str().into());
     facts.insert(Fact::BasisList, digest_of_stored_item_bases(&*decision.rows, row.id)?.into());
@@ -243,7 +216,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveDisposal) ->
     let mut approve = |row: &mut BatchRow, items| {
         row.approvals.push(decision.new_disposal_step(&approver.id));
         row.state = next.clone();
-        write_batch(decision.rows, row);
+        batches::write_batch(decision.rows, row);
         let facts = facts!(..batch_facts(row), Role = role.name());
         decision.append_record(Act::DisposalApprove, Rule::C4, items, facts);
     };
@@ -280,7 +253,7 @@ fn withdraw_and_record(
         row.state = BatchState::Withdrawn(by, reason.to_owned());
     }
     items.iter().for_each(|item| DISPOSAL_BY_ITEM.remove(decision.rows, item));
-    write_batch(decision.rows, row);
+    batches::write_batch(decision.rows, row);
     let facts = facts!(..batch_facts(row), ReasonGiven = reason);
     decision.append_record(Act::DisposalWithdraw, Rule::C4, items, facts);
     Ok(())
@@ -300,7 +273,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteDisposal) ->
     }
     check_units_and_distinct_person(&executor, &row)?;
     validity::refuse_ended_decision(&*decision.rows, Stage::Complete, &row.approvals)?;
-    check_supervisors(decision, (&row.units, &row.proposer), &executor, &command.supervisors)?;
+    supervisors::check_supervisors(decision, (&row.units, &row.proposer), &executor, &command.supervisors)?;
     let now = require_trusted_now(&*decision.rows)?;
 
     let is_series = row.list.is_some();
@@ -342,7 +315,7 @@ fn dispose_of_batch(
     awaited.register_pending_confirmations(decision, row.id, &mut execution, row.series.zip(series))?;
     row.state = BatchState::Executed;
     row.execution = Some(Box::new(execution.clone()));
-    write_batch(decision.rows, row);
+    batches::write_batch(decision.rows, row);
 
     let mut facts = batch_facts(row);
     facts.extend(erasure::erase_list_commitment_facts(decision, Fact::EraseRoot, &list)?);
@@ -405,7 +378,7 @@ fn add_supervisor_signature(
     let (BatchState::Executed, Some(mut execution)) = (row.state.clone(), row.execution.take()) else {
         return Err(wrong_state_refusal(row, msg!("hint-supervisors-sign-after-execution")).into());
     };
-    check_supervisor_may_sign(msg!("the-batch", batch = row.id), &execution, supervisor)?;
+    supervisors::check_supervisor_may_sign(msg!("the-batch", batch = row.id), &execution, supervisor)?;
     refuse_unconfirmed_erasure(row, &execution)?;
 
     let seq = decision.next_seq();
@@ -424,14 +397,14 @@ fn add_supervisor_signature(
         facts.extend(signing.finalize_and_build_signature_facts(decision, row.id, &execution)?);
     }
     row.execution = Some(execution);
-    write_batch(decision.rows, row);
+    batches::write_batch(decision.rows, row);
     decision.append_record(Act::DisposalSign, Rule::C4, Vec::new(), facts);
     Ok(())
 }
 
 /// A signature attests that the shards and keys are gone, so it is refused while a batch or a confirmation is pending.
 fn refuse_unconfirmed_erasure(row: &BatchRow, execution: &ExecutionRow) -> Result<(), Refusal> {
-    let batches = series::waiting_batch_count(row);
+    let batches = batches::waiting_batch_count(row);
     let disks = execution.disks_pending;
     let replicas = execution.replicas_pending;
     let message = if batches > 0 {
@@ -444,57 +417,12 @@ fn refuse_unconfirmed_erasure(row: &BatchRow, execution: &ExecutionRow) -> Resul
     refuse!(DisposalIncomplete, Rule::C4, message, msg!("hint-show-pending-erasures", batch = row.id))
 }
 
-/// Refuses a signer who is not a supervisor of this execution, or who has signed already.
-pub(crate) fn check_supervisor_may_sign(
-    what: Message,
-    execution: &ExecutionRow,
-    supervisor: &PrincipalRow,
-) -> Result<(), Refusal> {
-    if !execution.supervisors.contains(&supervisor.id) {
-        refuse!(
-            RoleNotAllowed,
-            Rule::C4,
-            msg!("disposal-signer-not-supervisor", person = supervisor.id, disposal = what),
-            msg!("hint-disposal-supervisors", supervisors = join_names(&execution.supervisors))
-        );
-    }
-    if execution.signatures.iter().any(|signed| signed.by == supervisor.id) {
-        refuse!(
-            SamePerson,
-            Rule::C4,
-            msg!("disposal-supervisor-already-signed", person = supervisor.id, disposal = what),
-            msg!("hint-other-supervisor-signs")
-        );
-    }
-    Ok(())
-}
-
-/// The batch of this number.
-pub fn read_batch(rows: &(impl Rows + ?Sized), id: BatchId) -> Result<BatchRow, Stop> {
-    DISPOSALS
-        .read(rows, &newest_first_key(id.0))?
-        .ok_or_else(|| Refusal::not_found(msg!("the-disposal", batch = id)).into())
-}
-
-/// The items of a batch, ordered by id.
-pub fn batch_items(rows: &(impl Rows + ?Sized), id: BatchId) -> Result<Vec<(ItemId, BatchItemRow)>, RowError> {
-    let stored = DISPOSAL_ITEMS.scan(rows, &id, None, limits::DISPOSAL_ITEMS_MAX)?;
-    stored
-        .into_iter()
-        .map(|(key, row)| Ok((erasure::parse_trailing_item_id(DISPOSAL_ITEMS.name, &key)?, row)))
-        .collect()
-}
-
 /// The digest by which a proposal's record binds every item with its basis, in the order of their ids: SHA-256 of the
 /// CBOR of [`ProposedItem`]s.
 #[must_use]
 pub fn digest_of_item_bases(listed: impl Iterator<Item = (ItemId, String)>) -> [u8; 32] {
     let listed: Vec<_> = listed.map(|(item, basis)| ProposedItem { item, basis }).collect();
     check::sha256(&encode(&listed))
-}
-
-pub(crate) fn write_batch(rows: &mut dyn Rows, row: &BatchRow) {
-    DISPOSALS.write(rows, &newest_first_key(row.id.0), row);
 }
 
 fn batch_facts(row: &BatchRow) -> Facts {
@@ -539,42 +467,6 @@ fn check_units_and_distinct_person(principal: &PrincipalRow, row: &BatchRow) -> 
 
 fn require_within_units(principal: &PrincipalRow, row: &BatchRow) -> Result<(), Refusal> {
     row.units.iter().try_for_each(|unit| require_within_unit(principal, unit))
-}
-
-/// Requires two different supervisors, each with a supervising role and rights over all the units. Neither may be the
-/// proposer or the executor, so that nobody attests their own work.
-pub(crate) fn check_supervisors(
-    decision: &Decision<'_>,
-    (units, proposer): (&[UnitId], &PrincipalId),
-    executor: &PrincipalRow,
-    supervisors: &[PrincipalId],
-) -> Result<(), Stop> {
-    let [first, second] = supervisors else {
-        refuse!(
-            FieldMissing,
-            Rule::C4,
-            msg!("disposal-supervisor-count", expected = SUPERVISORS_COUNT, count = supervisors.len()),
-            msg!("hint-name-two-supervisors")
-        );
-    };
-    require_different_person(first, second, msg!("disposal-supervisors-same-person"))?;
-    supervisors.iter().try_for_each(|name| check_supervisor(decision, (units, proposer), &executor.id, name))
-}
-
-fn check_supervisor(
-    decision: &Decision<'_>,
-    (units, proposer): (&[UnitId], &PrincipalId),
-    executor: &PrincipalId,
-    name: &PrincipalId,
-) -> Result<(), Stop> {
-    let known = access::read_principal(&*decision.rows, name)?.filter(|known| known.revoked_at.is_none());
-    let supervisor = known.ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = name)))?;
-    if !supervisor.roles.iter().any(|role| SUPERVISORS.contains(role)) {
-        return Err(role_refusal(&supervisor, msg!("to-supervise-disposal"), SUPERVISORS, Rule::C4).into());
-    }
-    units.iter().try_for_each(|unit| require_within_unit(&supervisor, unit))?;
-    require_different_person(name, executor, msg!("disposal-executor-is-supervisor"))?;
-    Ok(require_different_person(name, proposer, msg!("disposal-proposer-is-supervisor"))?)
 }
 
 fn digest_of_stored_item_bases(rows: &dyn Rows, id: BatchId) -> Result<ByteVec, RowError> {

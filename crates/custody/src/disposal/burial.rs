@@ -10,7 +10,7 @@ use crate::{
         cluster::{COUNTERS, newest_first_key},
         step::Stop,
     },
-    disposal::{DISPOSAL_BY_ITEM, earlier},
+    disposal::{batches::DISPOSAL_BY_ITEM, earlier},
     field::{
         naming::{self, NAME_NUMBERS},
         report,

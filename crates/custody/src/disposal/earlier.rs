@@ -7,7 +7,7 @@ use crate::{
         cluster::{COUNTERS, newest_first_key},
         step::Stop,
     },
-    disposal::DISPOSAL_BY_ITEM,
+    disposal::batches::DISPOSAL_BY_ITEM,
     field::{
         naming::{self, NAME_NUMBERS},
         report, strays,

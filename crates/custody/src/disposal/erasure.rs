@@ -9,7 +9,8 @@
 //! An order is named by its record. A disk follows the orders one after the other, and a row says how far it is, so
 //! that a disk that was away goes on where it stopped. Orders come from executed disposals, from uploads that expired,
 //! from streams that were superseded, from slots that went elsewhere, and from executed removals
-//! ([`removal`]). Each record commits to its list in the same way ([`EraseList`]), and says of which kind it is.
+//! ([`removal`](super::removal)). Each record commits to its list in the same way ([`EraseList`]), and
+//! says of which kind it is.
 //!
 //! Every disk follows every order, but an execution waits only for the disks on which its items were placed. A series,
 //! and whatever has many parts, is attested jointly ([`joint`]). Media that have left the cluster ([`removed`]) are awaited
@@ -18,31 +19,30 @@
 pub mod attestation;
 pub mod closing;
 pub mod joint;
+mod orders;
 pub mod purged;
 pub mod released;
 pub mod removed;
 mod row;
+mod sites;
 pub mod stuck;
 
 use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    BatchId, ClusterId, DiskId, EraseList, EraseTarget, ItemId, NodeId, RecordSeq, Refusal, RemovalId, Rule, limits,
-    msg,
-    rows::{Key, RowError, Rows, Table, encode},
+    BatchId, EraseList, EraseTarget, NodeId, RecordSeq, Refusal, RemovalId, Rule, limits, msg,
+    rows::{RowError, Rows},
 };
 
 use crate::{
     base::{
-        record::{Fact, Facts, Value},
+        record::{Fact, Facts},
         scan,
         step::Stop,
+        stored_key,
     },
-    disposal::{
-        self, DISPOSALS, DiskOfNode, ExecutionRow,
-        removal::{self, REMOVALS},
-    },
+    disposal::{DiskOfNode, ExecutionRow, numbers, removals},
     item::{manifest, tombstone::UNSWEPT},
     registers::decision::Decision,
 };
@@ -54,103 +54,18 @@ pub use row::{
     SiteErasureRow, SiteErasureState, SweepDisposed,
 };
 
+pub use crate::disposal::numbers::read_execution;
+pub use attestation::{disk_receipt_bytes_to_sign, key_attestation_bytes_to_sign};
 pub(crate) use closing::sign_close_as_lost;
+pub use orders::{DISK_PROGRESS, ERASE_ORDERS, last_order_completed_by_disk, orders_after};
+pub use sites::{LOST, PARTS, PARTS_PENDING, pending_orders_of_site, read_all_site_rows, read_site_rows_page};
 pub use strongroom_record::permit::{NoPermit, PermittedErasure, parse_permitted_erasure};
-
-/// Orders to every disk, by their record.
-pub const ERASE_ORDERS: Table<RecordSeq, EraseOrderRow> = Table::new(63, "erase_orders");
-
-/// The last order that each disk has followed.
-pub const DISK_PROGRESS: Table<DiskId, RecordSeq> = Table::new(64, "disk_progress");
-
-/// The part of each disk and replica in each batch.
-pub const PARTS: Table<(BatchId, ErasureSite), SiteErasureRow> = Table::new(65, "disposal_parts");
-
-/// Parts that are not done, by the order's record: an index over [`PARTS`].
-pub const PARTS_PENDING: Table<(ErasureSite, RecordSeq), BatchId> = Table::new(66, "disposal_parts_pending");
-
-/// Disks and replicas that were called lost.
-pub const LOST: Table<ErasureSite, LostSiteRow> = Table::new(68, "lost_keepers");
-
-/// Begins the text that a node signs for an erasure, so that the signature fits nothing else.
-const RECEIPT_DOMAIN: &[u8] = b"strongroom erasure receipt v1\n";
-
-/// Begins the text that a node signs for keys that are gone.
-const KEYS_DOMAIN: &[u8] = b"strongroom keys gone v1\n";
 
 /// The disks and replicas that an execution waits for.
 #[derive(Clone, Copy)]
 pub(crate) struct Awaited<'a> {
     pub(crate) disks: &'a [DiskOfNode],
     pub(crate) replicas: &'a [NodeId],
-}
-
-/// The bytes that a node signs when a disk of it has erased.
-#[must_use]
-pub fn disk_receipt_bytes_to_sign(cluster: ClusterId, node: NodeId, note: &NoteErasure) -> Vec<u8> {
-    [RECEIPT_DOMAIN, &encode(&(cluster, node, note.disk, note.order, note.shards, note.payload_bytes))].concat()
-}
-
-/// The bytes that a node signs when its replica holds no key of a batch any more.
-#[must_use]
-pub fn key_attestation_bytes_to_sign(cluster: ClusterId, node: NodeId, word: &AttestKeys) -> Vec<u8> {
-    [KEYS_DOMAIN, &encode(&(cluster, node, word.batch, word.purged_to))].concat()
-}
-
-/// Orders after `after`, in order.
-pub fn orders_after(
-    rows: &(impl Rows + ?Sized),
-    after: Option<RecordSeq>,
-    limit: usize,
-) -> Result<Vec<(RecordSeq, EraseOrderRow)>, RowError> {
-    let after = after.map(|seq| seq.to_bytes());
-    let stored = ERASE_ORDERS.scan(rows, &(), after.as_deref(), limit)?;
-    stored.into_iter().map(|(key, row)| Ok((RecordSeq(parse_trailing_number(ERASE_ORDERS.name, &key)?), row))).collect()
-}
-
-/// The last order that a disk has followed.
-pub fn last_order_completed_by_disk(rows: &(impl Rows + ?Sized), disk: DiskId) -> Result<Option<RecordSeq>, RowError> {
-    DISK_PROGRESS.read(rows, &disk)
-}
-
-/// Each keeper's part in a batch: disks by id, then replicas.
-pub fn read_site_rows_page(
-    rows: &(impl Rows + ?Sized),
-    batch: BatchId,
-    after: Option<ErasureSite>,
-    limit: usize,
-) -> Result<Vec<(ErasureSite, SiteErasureRow)>, RowError> {
-    let after = after.map(|keeper| (batch, keeper).to_bytes());
-    let stored = PARTS.scan(rows, &batch, after.as_deref(), limit)?;
-    stored.into_iter().map(|(key, row)| Ok((parse_site_key(&key[8..])?, row))).collect()
-}
-
-/// All parts of a batch: one for each disk and replica.
-pub fn read_all_site_rows(
-    rows: &(impl Rows + ?Sized),
-    batch: BatchId,
-) -> Result<Vec<(ErasureSite, SiteErasureRow)>, RowError> {
-    let mut all: Vec<(ErasureSite, SiteErasureRow)> = Vec::new();
-    loop {
-        let page = read_site_rows_page(rows, batch, all.last().map(|(keeper, _)| *keeper), limits::PAGE_ROWS_MAX)?;
-        if page.is_empty() {
-            return Ok(all);
-        }
-        all.extend(page);
-    }
-}
-
-/// A keeper's open orders and their batches, oldest first.
-pub fn pending_orders_of_site(
-    rows: &(impl Rows + ?Sized),
-    keeper: ErasureSite,
-    limit: usize,
-) -> Result<Vec<(RecordSeq, BatchId)>, RowError> {
-    let stored = PARTS_PENDING.scan(rows, &keeper, None, limit)?;
-    stored
-        .into_iter()
-        .map(|(key, batch)| Ok((RecordSeq(parse_trailing_number(PARTS_PENDING.name, &key)?), batch)))
-        .collect()
 }
 
 /// The facts by which a record commits to a list.
@@ -187,28 +102,13 @@ pub(crate) fn write_removal_erase_order(
     write_order_row(
         rows,
         seq,
-        &EraseOrderRow { batch: Some(removal::to_batch_id(removal)), list, removal: Some(removal) },
+        &EraseOrderRow { batch: Some(removals::to_batch_id(removal)), list, removal: Some(removal) },
     )
 }
 
 fn write_order_row(rows: &mut dyn Rows, seq: RecordSeq, row: &EraseOrderRow) -> Result<(), RowError> {
     ERASE_ORDERS.write(rows, &seq, row);
     released::remember_released_slots(rows, seq, &row.list)
-}
-
-/// The execution of the series, batch or removal that has a number.
-pub fn read_execution(rows: &dyn Rows, number: BatchId) -> Result<Option<Box<ExecutionRow>>, Stop> {
-    Ok(match removal::find_by_number(rows, number)? {
-        Some(row) => row.execution,
-        None => disposal::read_batch(rows, number)?.execution,
-    })
-}
-
-/// The next number of the sequence that batches and removals share.
-pub(crate) fn next_batch_or_removal_number(rows: &dyn Rows) -> Result<u64, RowError> {
-    let batch = DISPOSALS.scan(rows, &(), None, 1)?.first().map_or(0, |(_, row)| row.id.0);
-    let removal = REMOVALS.scan(rows, &(), None, 1)?.first().map_or(0, |(_, row)| row.id.0);
-    crate::base::cluster::next_serial_number(rows, batch.max(removal))
 }
 
 impl Awaited<'_> {
@@ -341,7 +241,7 @@ fn first_order_owing_receipt(rows: &dyn Rows, keeper: ErasureSite) -> Result<Opt
     for row in scan::rows_with_keys(&PARTS_PENDING, rows, &keeper) {
         let (key, number) = row?;
         if joint::find_covering_erasure(rows, number)?.is_none() {
-            return Ok(Some(RecordSeq(parse_trailing_number(PARTS_PENDING.name, &key)?)));
+            return Ok(Some(RecordSeq(stored_key::parse_trailing_number(PARTS_PENDING.name, &key)?)));
         }
     }
     Ok(None)
@@ -361,7 +261,7 @@ pub(crate) fn record_erasure_of_leftover_shards(
         Disk = command.disk.as_bytes().as_slice(),
         Shards = command.shards
     );
-    facts.extend(order.batch.map(|batch| batch_or_removal_fact(&*decision.rows, batch)).transpose()?);
+    facts.extend(order.batch.map(|batch| numbers::batch_or_removal_fact(&*decision.rows, batch)).transpose()?);
     Ok(decision.append_record(Act::DisposalEraseAgain, Rule::C4, Vec::new(), facts))
 }
 
@@ -378,10 +278,10 @@ fn record_disk_erasure(
         // Nothing of the batch was placed on this disk.
         return Ok(());
     }
-    mark_site_finished(decision.rows, batch, keeper, &SiteErasureRow { node, state })?;
+    sites::mark_site_finished(decision.rows, batch, keeper, &SiteErasureRow { node, state })?;
     let facts = BTreeMap::from([
         (Fact::Cluster, decision.read_cluster_row()?.cluster.as_bytes().as_slice().into()),
-        batch_or_removal_fact(&*decision.rows, batch)?,
+        numbers::batch_or_removal_fact(&*decision.rows, batch)?,
         (Fact::Order, command.order.0.into()),
         (Fact::Node, node.to_string().into()),
         (Fact::Disk, command.disk.as_bytes().as_slice().into()),
@@ -442,11 +342,11 @@ pub(crate) fn record_key_erasure_attestation(
     }
     let seq = decision.next_seq();
     let state = SiteErasureState::KeysGone { seq, purged_to: command.purged_to };
-    mark_site_finished(decision.rows, command.batch, keeper, &SiteErasureRow { state, ..part })?;
+    sites::mark_site_finished(decision.rows, command.batch, keeper, &SiteErasureRow { state, ..part })?;
     LOST.remove(decision.rows, &keeper);
     let facts = BTreeMap::from([
         (Fact::Cluster, decision.read_cluster_row()?.cluster.as_bytes().as_slice().into()),
-        batch_or_removal_fact(&*decision.rows, command.batch)?,
+        numbers::batch_or_removal_fact(&*decision.rows, command.batch)?,
         (Fact::Node, node.to_string().into()),
         (Fact::LogIndex, command.purged_to.into()),
         (Fact::Signature, command.signature.as_slice().into()),
@@ -456,54 +356,6 @@ pub(crate) fn record_key_erasure_attestation(
     Ok(seq)
 }
 
-/// Writes what a keeper came to, and takes it off what its batch waits for where it was on it.
-fn mark_site_finished(
-    rows: &mut dyn Rows,
-    batch: BatchId,
-    keeper: ErasureSite,
-    part: &SiteErasureRow,
-) -> Result<(), Stop> {
-    PARTS.write(rows, &(batch, keeper), part);
-    if let Some(mut row) = removal::find_by_number(rows, batch)? {
-        if remove_site_from_pending(rows, keeper, row.execution.as_deref_mut())? {
-            removal::write_removal(rows, &row);
-        }
-        return Ok(());
-    }
-    let mut row = disposal::read_batch(rows, batch)?;
-    if remove_site_from_pending(rows, keeper, row.execution.as_deref_mut())? {
-        disposal::write_batch(rows, &row);
-    }
-    Ok(())
-}
-
-/// Takes a keeper off what an execution waits for; whether it was on it.
-fn remove_site_from_pending(
-    rows: &mut dyn Rows,
-    keeper: ErasureSite,
-    execution: Option<&mut ExecutionRow>,
-) -> Result<bool, RowError> {
-    let Some(execution) = execution else { return Ok(false) };
-    let waiting = (keeper, execution.step.seq);
-    if PARTS_PENDING.read(rows, &waiting)?.is_none() {
-        return Ok(false);
-    }
-    match keeper {
-        ErasureSite::Disk(_) => execution.disks_pending -= 1,
-        ErasureSite::Replica(_) => execution.replicas_pending -= 1,
-    }
-    PARTS_PENDING.remove(rows, &waiting);
-    Ok(true)
-}
-
-/// The fact by which a record names the batch or the removal that has a number.
-fn batch_or_removal_fact(rows: &dyn Rows, number: BatchId) -> Result<(Fact, Value), RowError> {
-    Ok(match removal::find_by_number(rows, number)? {
-        Some(removal) => (Fact::Removal, removal.id.into()),
-        None => (Fact::Batch, number.into()),
-    })
-}
-
 /// Removes a bounded number of the rows that disposed items and expired uploads left. It leaves no record: what
 /// went was recorded by the execution or the expiry.
 pub(crate) fn sweep_leftover_rows(decision: &mut Decision<'_>, command: &SweepDisposed) -> Result<u32, Stop> {
@@ -511,7 +363,7 @@ pub(crate) fn sweep_leftover_rows(decision: &mut Decision<'_>, command: &SweepDi
     let mut left = usize::try_from(command.limit).unwrap_or(usize::MAX).min(limits::SWEEP_ROWS_MAX);
     let mut swept = 0;
     for (key, ()) in UNSWEPT.scan(&*decision.rows, &(), None, left)? {
-        let item = parse_trailing_item_id(UNSWEPT.name, &key)?;
+        let item = stored_key::parse_trailing_item_id(UNSWEPT.name, &key)?;
         let steps = manifest::remove_steps(decision.rows, item, left)?;
         swept += u32::try_from(steps).expect("at most SWEEP_ROWS_MAX");
         left -= steps;
@@ -522,25 +374,4 @@ pub(crate) fn sweep_leftover_rows(decision: &mut Decision<'_>, command: &SweepDi
         UNSWEPT.remove(decision.rows, &item);
     }
     Ok(swept)
-}
-
-/// The item id at the end of a key.
-pub(crate) fn parse_trailing_item_id(table: &'static str, key: &[u8]) -> Result<ItemId, RowError> {
-    let tail = key.len().checked_sub(16).map_or(key, |start| &key[start..]);
-    ItemId::try_from(tail).map_err(|error| RowError::Corrupt { table, detail: error.to_string() })
-}
-
-fn parse_trailing_number(table: &'static str, key: &[u8]) -> Result<u64, RowError> {
-    let number = key.last_chunk::<8>().copied().map(u64::from_be_bytes);
-    number.ok_or_else(|| RowError::Corrupt { table, detail: "a key without its number".to_owned() })
-}
-
-/// The keeper that bytes are the key of.
-fn parse_site_key(key: &[u8]) -> Result<ErasureSite, RowError> {
-    let corrupt = |detail: String| RowError::Corrupt { table: PARTS.name, detail };
-    match key {
-        [0, disk @ ..] => DiskId::try_from(disk).map(ErasureSite::Disk).map_err(|error| corrupt(error.to_string())),
-        [1, ..] => Ok(ErasureSite::Replica(NodeId(parse_trailing_number(PARTS.name, key)?))),
-        _ => Err(corrupt("a key that names no disk and no replica".to_owned())),
-    }
 }

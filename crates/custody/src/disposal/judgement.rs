@@ -4,7 +4,7 @@ use strongroom_types::{ItemId, Refusal, Rule, UnixMillis, msg, rows::Rows};
 
 use crate::{
     base::{rules::Rules, step::Stop},
-    disposal::{self, BatchItemRow, BatchRow},
+    disposal::{BatchItemRow, BatchRow, batches},
     item::{ItemRow, read_sealed, recording::Recording},
     keeping::{self, Given},
     registers::decision::Decision,
@@ -44,7 +44,7 @@ pub(super) fn judge_items(decision: &Decision<'_>, batch: &BatchRow, now: UnixMi
     };
 
     let mut judged = Judged::default();
-    for (id, listed) in disposal::batch_items(rows, batch.id)? {
+    for (id, listed) in batches::batch_items(rows, batch.id)? {
         match check_may_go(id, &listed) {
             Ok(item) => judged.going.push(GoingItem { id, item, listed }),
             Err(Stop::Refused(refusal)) => judged.dropped.push(DroppedItem { id, listed, refusal }),

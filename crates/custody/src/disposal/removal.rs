@@ -18,15 +18,15 @@
 
 mod checks;
 mod obligation;
-mod row;
+pub(super) mod row;
 
 use std::collections::BTreeSet;
 
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    BatchId, EraseList, HoldId, ItemId, Joint, Message, PrincipalId, Reason, Refusal, RemovalId, Role, Rule, UnitId,
-    UnixMillis, limits, msg,
+    EraseList, HoldId, ItemId, Joint, Message, PrincipalId, Reason, Refusal, RemovalId, Role, Rule, UnitId, UnixMillis,
+    limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -37,9 +37,12 @@ use crate::{
         record::{Fact, Facts},
         rules::Rules,
         step::{DisposalStepRow, Stop},
+        stored_key,
     },
     disposal::{
-        self, DISPOSAL_BY_ITEM, ExecutionRow, SUPERVISORS_COUNT, burial, erasure,
+        self, ExecutionRow,
+        batches::{self, DISPOSAL_BY_ITEM},
+        burial, erasure, numbers,
         removal::{
             checks::{
                 check_executor, check_proposal_fields, missing_steps_refusal, refuse_involved_person,
@@ -47,6 +50,8 @@ use crate::{
             },
             statement::{StatedItem, Statement, is_valid_signature},
         },
+        removals,
+        supervisors::{self, SUPERVISORS_COUNT},
     },
     field::ties,
     holders,
@@ -73,13 +78,11 @@ pub use strongroom_record::statement;
 
 pub(super) use checks::check_replacement_executor;
 
+pub use crate::disposal::removals::{REMOVALS, find_by_number, to_batch_id};
 pub use row::{
     CopyLocation, CopyRow, DestroyedCopyRow, ExecuteRemoval, ProposeRemoval, ReceiverSignatureRow, RemovalForm,
     RemovalRow, RemovalState, RemovalStep, StepRemoval,
 };
-
-/// Removals by number, newest first. They share the numbers of [`DISPOSALS`](crate::disposal::DISPOSALS): a number is of one or of the other.
-pub const REMOVALS: Table<u64, RemovalRow> = Table::new(96, "removals");
 
 /// Copies that each removal lists, by position.
 pub const SECRET_COPIES: Table<(RemovalId, u64), CopyRow> = Table::new(98, "secret_copies");
@@ -88,7 +91,7 @@ pub const SECRET_COPIES: Table<(RemovalId, u64), CopyRow> = Table::new(98, "secr
 pub fn check_proposed_item(rows: &(impl Rows + ?Sized), principal: &PrincipalRow, id: ItemId) -> Result<ItemRow, Stop> {
     let item = read_sealed(rows, id)?;
     require_within_unit(principal, &item.description.unit)?;
-    disposal::refuse_if_in_open_batch(rows, id)?;
+    batches::refuse_if_in_open_batch(rows, id)?;
     refuse_unless_secret(rows, id)?;
     Ok(item)
 }
@@ -141,7 +144,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeRemoval) -> 
     check_proposal_fields(command)?;
     check_executor(&*decision.rows, &proposer.id, &command.executor)?;
     ties::link_all_recording_members(decision, &command.items)?;
-    let id = RemovalId(erasure::next_batch_or_removal_number(&*decision.rows)?);
+    let id = RemovalId(numbers::next_batch_or_removal_number(&*decision.rows)?);
     let mut units = BTreeSet::new();
     for item in &command.items {
         let row = check_proposed_item(&*decision.rows, &proposer, *item)?;
@@ -172,7 +175,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeRemoval) -> 
     for told in &command.copies {
         add_secret_copy(decision.rows, &mut row, CopyLocation { seq: None, ..told.clone() });
     }
-    write_removal(decision.rows, &row);
+    removals::write_removal(decision.rows, &row);
     let mut facts = removal_facts(&row);
     facts.insert(Fact::Basis, row.form.basis.as_str().into());
     facts.insert(Fact::Authority, row.form.organ.as_str().into());
@@ -242,7 +245,7 @@ fn approve(
     items.iter().try_for_each(|item| refuse_unless_secret(&*decision.rows, *item))?;
     row.approvals.push(decision.new_disposal_step(&by.id));
     row.state = next;
-    write_removal(decision.rows, row);
+    removals::write_removal(decision.rows, row);
     let facts = facts!(..removal_facts(row), Role = role.name());
     decision.append_record(Act::SecretApprove, Rule::B10, items, facts);
     Ok(())
@@ -261,7 +264,7 @@ fn withdraw(
     }
     row.state = RemovalState::Withdrawn(by.id.clone(), reason.to_owned());
     items.iter().for_each(|item| DISPOSAL_BY_ITEM.remove(decision.rows, item));
-    write_removal(decision.rows, row);
+    removals::write_removal(decision.rows, row);
     let facts = facts!(..removal_facts(row), ReasonGiven = reason);
     decision.append_record(Act::SecretWithdraw, Rule::B10, items, facts);
     Ok(())
@@ -299,7 +302,7 @@ fn file_receiver_signature(
     let step = decision.new_disposal_step(&by.id);
     row.signed = Some(ReceiverSignatureRow { signature: signature.clone(), step });
     row.state = RemovalState::Signed;
-    write_removal(decision.rows, row);
+    removals::write_removal(decision.rows, row);
     let mut facts = removal_facts(row);
     facts.insert(Fact::Statement, statement.as_slice().into());
     facts.insert(Fact::ReceiverKey, row.form.receiver_key.as_slice().into());
@@ -326,7 +329,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     require_caller_is_executor(&row, &executor, msg!("to-execute-removal"))?;
     validity::refuse_ended_decision(&*decision.rows, Stage::HandedOver, &row.approvals)?;
     let among = (&row.units[..], &row.proposer);
-    disposal::check_supervisors(decision, among, &executor, &command.supervisors)?;
+    supervisors::check_supervisors(decision, among, &executor, &command.supervisors)?;
 
     // The obligations are read before any item goes, because they follow from the items' rows.
     let mut listed = removal_items(&*decision.rows, row.id)?;
@@ -355,7 +358,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     let awaited = erasure::Awaited { disks: &command.disks, replicas: &command.replicas };
     awaited.register_pending_confirmations(decision, to_batch_id(row.id), &mut execution, None)?;
     row.execution = Some(Box::new(execution.clone()));
-    write_removal(decision.rows, &row);
+    removals::write_removal(decision.rows, &row);
 
     let mut facts = removal_facts(&row);
     facts.extend(erasure::erase_list_commitment_facts(decision, Fact::RemovalRoot, &list)?);
@@ -434,7 +437,7 @@ fn record_copy_destroyed(
     listed.destroyed = Some(DestroyedCopyRow { on, note: note.to_owned(), step });
     SECRET_COPIES.write(decision.rows, &key, &listed);
     row.copies_open -= 1;
-    write_removal(decision.rows, row);
+    removals::write_removal(decision.rows, row);
     let facts =
         facts!(..removal_facts(row), Entry = copy, At = on, Holder = listed.at.keeper.as_str(), ReasonGiven = note);
     decision.append_record(Act::SecretCopy, Rule::B10, Vec::new(), facts);
@@ -446,7 +449,7 @@ fn sign_as_supervisor(decision: &mut Decision<'_>, row: &mut RemovalRow, by: &Pr
     let (RemovalState::Executed, Some(mut execution)) = (row.state.clone(), row.execution.take()) else {
         return Err(wrong_state_refusal(row, msg!("hint-supervisors-sign-after-execution")).into());
     };
-    disposal::check_supervisor_may_sign(Message::text(row.id), &execution, by)?;
+    supervisors::check_supervisor_may_sign(Message::text(row.id), &execution, by)?;
     if execution.disks_pending > 0 || execution.replicas_pending > 0 || row.copies_open > 0 {
         refuse!(
             DisposalIncomplete,
@@ -479,7 +482,7 @@ fn sign_as_supervisor(decision: &mut Decision<'_>, row: &mut RemovalRow, by: &Pr
         &execution,
     )?);
     row.execution = Some(execution);
-    write_removal(decision.rows, row);
+    removals::write_removal(decision.rows, row);
     decision.append_record(Act::DisposalSign, Rule::B10, Vec::new(), facts);
     Ok(())
 }
@@ -508,7 +511,7 @@ pub(crate) fn mark_handed_over(rows: &mut dyn Rows, id: RemovalId, step: Disposa
     // The executor may have been replaced meanwhile.
     if row.executor == step.by {
         row.handed = Some(step);
-        write_removal(rows, &row);
+        removals::write_removal(rows, &row);
     }
     Ok(())
 }
@@ -538,21 +541,13 @@ pub fn read_removal(rows: &(impl Rows + ?Sized), id: RemovalId) -> Result<Remova
         .ok_or_else(|| Refusal::not_found(msg!("the-removal", removal = id)).into())
 }
 
-/// The removal that has a number of the sequence that it shares with batches; none where a batch has it.
-pub fn find_by_number(rows: &(impl Rows + ?Sized), number: BatchId) -> Result<Option<RemovalRow>, RowError> {
-    REMOVALS.read(rows, &newest_first_key(number.0))
-}
-
-/// Under which number the parts of a removal are kept.
-#[must_use]
-pub const fn to_batch_id(id: RemovalId) -> BatchId {
-    BatchId(id.0)
-}
-
 /// Its items, by id.
 pub fn removal_items(rows: &(impl Rows + ?Sized), id: RemovalId) -> Result<Vec<(ItemId, RemovalItemRow)>, RowError> {
     let stored = REMOVAL_ITEMS.scan(rows, &id, None, limits::REMOVAL_ITEMS_MAX)?;
-    stored.into_iter().map(|(key, row)| Ok((erasure::parse_trailing_item_id(REMOVAL_ITEMS.name, &key)?, row))).collect()
+    stored
+        .into_iter()
+        .map(|(key, row)| Ok((stored_key::parse_trailing_item_id(REMOVAL_ITEMS.name, &key)?, row)))
+        .collect()
 }
 
 /// The copies that it lists, in order; those that the ledger tells of are found at the execution.
@@ -597,10 +592,6 @@ pub fn build_statement_from_rows(
         receiver: row.form.receiver.clone(),
         items: removal_items(rows, row.id)?.into_iter().map(stated).collect(),
     })
-}
-
-pub(crate) fn write_removal(rows: &mut dyn Rows, row: &RemovalRow) {
-    REMOVALS.write(rows, &newest_first_key(row.id.0), row);
 }
 
 /// Lists a copy, up to a bound: the last row says that there are more.

@@ -10,7 +10,7 @@ use crate::{
         record::{Fact, Value},
         step::{RoleStepRow, Stop},
     },
-    disposal::{self, BatchState, ExecutionRow, removal, series},
+    disposal::{BatchState, ExecutionRow, batches, removal, removals, series, supervisors},
     registers::{
         access::{self, require_different_person, require_within_unit},
         decision::Decision,
@@ -69,7 +69,7 @@ pub(crate) fn sign_person_replacement(
             facts.clone().into_iter().chain([about]).collect(),
         )
     };
-    if let Some(mut row) = removal::find_by_number(&*decision.rows, command.matter)? {
+    if let Some(mut row) = removals::find_by_number(&*decision.rows, command.matter)? {
         row.units.iter().try_for_each(|unit| require_within_unit(&by, unit))?;
         if row.is_open() && row.executor == command.person {
             removal::check_replacement_executor(&*decision.rows, &row, &command.successor)?;
@@ -79,11 +79,11 @@ pub(crate) fn sign_person_replacement(
         }
         record(decision, (Fact::Removal, row.id.into()));
         if first.is_some() {
-            removal::write_removal(decision.rows, &row);
+            removals::write_removal(decision.rows, &row);
         }
         return Ok((seq, first.is_some()));
     }
-    let row = disposal::read_batch(&*decision.rows, command.matter)?;
+    let row = batches::read_batch(&*decision.rows, command.matter)?;
     series::refuse_batch_of_series(&row)?;
     row.units.iter().try_for_each(|unit| require_within_unit(&by, unit))?;
     let members = first
@@ -94,7 +94,7 @@ pub(crate) fn sign_person_replacement(
         replace_supervisor(decision, (&row.units, &row.proposer), row.execution.as_deref_mut(), command)?;
         record(decision, (Fact::Batch, row.id.into()));
         if first.is_some() {
-            disposal::write_batch(decision.rows, &row);
+            batches::write_batch(decision.rows, &row);
         }
     }
     Ok((seq, first.is_some()))
@@ -122,7 +122,7 @@ fn replace_supervisor(
     for supervisor in &execution.supervisors {
         require_different_person(successor, supervisor, msg!("disposal-supervisors-same-person"))?;
     }
-    disposal::check_supervisor(decision, among, &execution.step.by, successor)?;
+    supervisors::check_supervisor(decision, among, &execution.step.by, successor)?;
     access::refuse_leaving_person(&*decision.rows, successor)?;
     execution.supervisors.iter_mut().filter(|name| *name == person).for_each(|name| name.clone_from(successor));
     execution.replaced.push(decision.next_seq());

@@ -16,7 +16,9 @@ use crate::{
         record::Fact,
         step::Stop,
     },
-    disposal::{self, BatchRow, BatchState, DiskOfNode, ExecuteDisposal, ExecutionRow, ProposeDisposal, judgement},
+    disposal::{
+        self, BatchRow, BatchState, DiskOfNode, ExecuteDisposal, ExecutionRow, ProposeDisposal, batches, judgement,
+    },
     registers::{
         decision::Decision,
         freeze,
@@ -24,6 +26,7 @@ use crate::{
     },
 };
 
+pub use crate::disposal::batches::waiting_batch_count;
 pub use crate::disposal::row::SeriesRow;
 
 /// Series with batches that the cluster has yet to execute or withdraw.
@@ -53,16 +56,7 @@ pub struct CarryOutSeries {
 
 /// The batches of a series; none of a row that is a batch itself.
 pub fn member_batches(rows: &dyn Rows, row: &BatchRow) -> Result<Vec<BatchRow>, Stop> {
-    row.list.iter().flat_map(|list| &list.batches).map(|id| disposal::read_batch(rows, *id)).collect()
-}
-
-/// How many batches of an executed or withdrawn series the cluster has not taken yet.
-#[must_use]
-pub fn waiting_batch_count(row: &BatchRow) -> usize {
-    match &row.list {
-        Some(list) if !row.is_open() => list.batches.len().saturating_sub(list.taken as usize),
-        Some(_) | None => 0,
-    }
+    row.list.iter().flat_map(|list| &list.batches).map(|id| batches::read_batch(rows, *id)).collect()
 }
 
 /// The text that the approvers of a series sign; none for a batch.
@@ -76,7 +70,7 @@ pub fn approval_text(row: &BatchRow) -> Option<DecisionText> {
 pub(crate) fn propose_batch_in_series(decision: &mut Decision<'_>, command: &ProposeSeries) -> Result<BatchRow, Stop> {
     let proposer = decision.authorize(Act::DisposalPropose)?;
     let mut row = match command.series {
-        Some(id) => disposal::read_batch(&*decision.rows, id)?,
+        Some(id) => batches::read_batch(&*decision.rows, id)?,
         None => {
             check_reason(&command.batch.basis)?;
             let row = BatchRow {
@@ -97,7 +91,7 @@ pub(crate) fn propose_batch_in_series(decision: &mut Decision<'_>, command: &Pro
     };
     let batch = ProposeDisposal { items: command.batch.items.clone(), basis: row.basis.clone() };
     let batch = disposal::propose_batch(decision, &proposer, &batch, Some(row.id))?;
-    let items = disposal::batch_items(&*decision.rows, batch.id)?;
+    let items = batches::batch_items(&*decision.rows, batch.id)?;
     let lines = DecisionText::render_series_batch_lines(
         batch.id,
         items.iter().map(|(item, listed)| (*item, listed.basis.as_str())),
@@ -110,19 +104,19 @@ pub(crate) fn propose_batch_in_series(decision: &mut Decision<'_>, command: &Pro
     row.list = Some(list);
     row.items += batch.items;
     row.not_before = batch.not_before;
-    disposal::write_batch(decision.rows, &row);
+    batches::write_batch(decision.rows, &row);
     Ok(row)
 }
 
 /// Executes the next batch in the name of who executed the series, or withdraws it. Answers how many batches still wait.
 pub(crate) fn carry_out_next_batch(decision: &mut Decision<'_>, command: &CarryOutSeries) -> Result<u32, Stop> {
     decision.require_calling_node()?;
-    let mut row = disposal::read_batch(&*decision.rows, command.series)?;
+    let mut row = batches::read_batch(&*decision.rows, command.series)?;
     if waiting_batch_count(&row) == 0 {
         return Ok(0);
     }
     let mut list = row.list.clone().expect("only a series has batches that wait");
-    let mut batch = disposal::read_batch(&*decision.rows, list.batches[list.taken as usize])?;
+    let mut batch = batches::read_batch(&*decision.rows, list.batches[list.taken as usize])?;
     match (&list.stopped, &mut row.execution) {
         // Somebody has withdrawn this batch alone.
         _ if !batch.is_open() => {}
@@ -140,7 +134,7 @@ pub(crate) fn carry_out_next_batch(decision: &mut Decision<'_>, command: &CarryO
     }
     list.taken += 1;
     row.list = Some(list);
-    disposal::write_batch(decision.rows, &row);
+    batches::write_batch(decision.rows, &row);
     if waiting_batch_count(&row) == 0 {
         BUSY_SERIES.remove(decision.rows, &row.id);
     }
@@ -187,7 +181,7 @@ pub(super) fn start_and_record_execution(
 ) {
     row.state = BatchState::Executed;
     row.execution = Some(Box::new(ExecutionRow::new(decision.new_disposal_step(&executor), supervisors)));
-    disposal::write_batch(decision.rows, row);
+    batches::write_batch(decision.rows, row);
     BUSY_SERIES.write(decision.rows, &row.id, &row.id);
     let mut facts = disposal::batch_facts(row);
     facts.extend([(Fact::Supervisors, join_names(supervisors).into()), (Fact::Dropped, 0_u64.into())]);
@@ -205,7 +199,7 @@ pub(crate) fn stop_disowned_execution(
     by: &PrincipalId,
     (id, reason): (BatchId, &str),
 ) -> Result<(), Stop> {
-    let mut row = disposal::read_batch(&*decision.rows, id)?;
+    let mut row = batches::read_batch(&*decision.rows, id)?;
     if !is_being_executed(&row) {
         return Ok(());
     }

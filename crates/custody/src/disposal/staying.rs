@@ -13,8 +13,9 @@ use crate::{
         record::{Fact, Facts},
         scan,
         step::Stop,
+        stored_key,
     },
-    disposal::{self, erasure::parse_trailing_item_id},
+    disposal::batches,
     item::{ITEMS, bytes, recording::Recording, trace},
     keeping::{
         case::{self, CASE_ITEMS},
@@ -65,7 +66,11 @@ pub fn related_items_that_stay(rows: &dyn Rows, going: &[ItemId]) -> Result<(Vec
         for row in scan::rows_with_keys(&ACTIVITY_ITEMS, rows, activity) {
             let (key, attached) = row?;
             if attached.detached.is_none()
-                && !list.add_unless_full(parse_trailing_item_id(ACTIVITY_ITEMS.name, &key)?, *beside, Tie::Activity)?
+                && !list.add_unless_full(
+                    stored_key::parse_trailing_item_id(ACTIVITY_ITEMS.name, &key)?,
+                    *beside,
+                    Tie::Activity,
+                )?
             {
                 return Ok((list.found, true));
             }
@@ -75,7 +80,13 @@ pub fn related_items_that_stay(rows: &dyn Rows, going: &[ItemId]) -> Result<(Vec
         for row in scan::rows_with_keys(&CASE_ITEMS, rows, case) {
             let (key, binding) = row?;
             let is_bound = !correction::is_in_force(rows, binding.corrected, t)?;
-            if is_bound && !list.add_unless_full(parse_trailing_item_id(CASE_ITEMS.name, &key)?, *beside, Tie::Case)? {
+            if is_bound
+                && !list.add_unless_full(
+                    stored_key::parse_trailing_item_id(CASE_ITEMS.name, &key)?,
+                    *beside,
+                    Tie::Case,
+                )?
+            {
                 return Ok((list.found, true));
             }
         }
@@ -129,7 +140,7 @@ impl<'a> List<'a> {
             self.is_cut = self.found.len() == LISTED_MAX;
             if !self.is_cut {
                 let kept = self.keepers.refuse_if_kept(item, &row, self.keepers.now());
-                let why = match kept.and_then(|()| disposal::refuse_if_in_open_batch(self.rows, item)) {
+                let why = match kept.and_then(|()| batches::refuse_if_in_open_batch(self.rows, item)) {
                     Ok(()) => None,
                     Err(Stop::Refused(refusal)) => Some(refusal),
                     Err(Stop::Rows(error)) => return Err(error),

@@ -10,8 +10,7 @@ use strongroom_types::{
 
 use super::recordings::has_restriction_or_class;
 use crate::{
-    base::step::Stop,
-    disposal::erasure::parse_trailing_item_id,
+    base::{step::Stop, stored_key},
     field::{envelope, ties},
     item::{
         bytes::{FILLED, Filled, REVIEWED, TIES_FILED},
@@ -45,7 +44,7 @@ pub(super) fn restore_protections_next_page(decision: &mut Decision<'_>) -> Resu
     let mut last = page.get(ROWS_PER_TICK - 1).map(|(key, _)| key);
     let restricted = page.iter().filter(|(_, row)| has_restriction_or_class(row));
     for ((key, _), count) in restricted.zip(1..) {
-        restore_protections_and_ties(decision, parse_trailing_item_id(KEEPING.name, key)?)?;
+        restore_protections_and_ties(decision, stored_key::parse_trailing_item_id(KEEPING.name, key)?)?;
         if count == RESTRICTED_PER_TICK {
             last = Some(key);
             break;

@@ -19,7 +19,7 @@ use crate::{
         step::{RoleStepRow, Stop},
         subtable::{Number, Subtable},
     },
-    disposal,
+    disposal::batches,
     field::{
         activity::{self, ITEM_TIMES, row::ItemTimesRow},
         envelope, naming, strays,
@@ -120,7 +120,7 @@ fn check_limit_and_no_open_disposal(
     if item.description.device != *device && item.filed_before.len() >= strays::FILINGS_MAX {
         return Err(Refusal::invalid(msg!("item-correction-limit", item = id, max = strays::FILINGS_MAX)).into());
     }
-    disposal::refuse_if_in_open_batch(rows, id)
+    batches::refuse_if_in_open_batch(rows, id)
 }
 
 fn changes_or_confirms_camera(item: &ItemRow, device: &DeviceId) -> bool {

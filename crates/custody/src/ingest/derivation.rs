@@ -5,7 +5,7 @@ use strongroom_types::{ItemId, Joint, Message, Refusal, Rule, limits, msg, rows:
 
 use crate::{
     base::{check::check_required_field, rules::Rules, step::Stop},
-    disposal,
+    disposal::batches,
     item::{
         Description, ItemRow,
         derived::{self, DERIVED_ITEMS},
@@ -53,7 +53,7 @@ pub(super) fn check_maker_and_original(
     if derived::items_derived_from(rows, from)?.len() >= limits::PAGE_ROWS_MAX {
         return Err(Refusal::invalid(msg!("derivation-limit-reached", max = limits::PAGE_ROWS_MAX)).into());
     }
-    disposal::refuse_if_in_open_batch(rows, from)
+    batches::refuse_if_in_open_batch(rows, from)
 }
 
 /// Most players show the first track of each kind, so nobody would notice that another was not masked.

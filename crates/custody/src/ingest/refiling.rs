@@ -18,7 +18,7 @@ use crate::{
         step::{RoleStepRow, Stop},
         subtable::{Number, Subtable},
     },
-    disposal,
+    disposal::batches,
     field::{
         long_term::{self, PROMPTS_OF_ITEM},
         mark,
@@ -116,7 +116,7 @@ fn check_item_refilable(
     let item = read_sealed(rows, id)?;
     require_within_unit(by, &item.description.unit)?;
     let message = match owners.find_right_unit_if_misfiled(rows, id, &item)? {
-        Some(unit) if unit == *to => return disposal::refuse_if_in_open_batch(rows, id),
+        Some(unit) if unit == *to => return batches::refuse_if_in_open_batch(rows, id),
         Some(unit) => msg!("item-belongs-to-other-unit", item = id, unit),
         None => msg!("item-not-misfiled", item = id, unit = item.description.unit),
     };
@@ -139,7 +139,7 @@ fn refile_item_with_parts(
     while let Some(id) = open.pop() {
         let Some(item) = ITEMS.read(&*decision.rows, &id)? else { continue };
         if owners.find_right_unit_if_misfiled(&*decision.rows, id, &item)?.as_ref() == Some(to) {
-            disposal::refuse_if_in_open_batch(&*decision.rows, id)?;
+            batches::refuse_if_in_open_batch(&*decision.rows, id)?;
             let refiling = Refiling { from: item.description.unit.clone(), profile: profile.clone(), version, seq };
             move_questions_to_unit(decision.rows, (id, &item), to)?;
             write_refiled_item(decision.rows, (id, item), to, refiling)?;

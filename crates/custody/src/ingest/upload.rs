@@ -23,6 +23,7 @@ use crate::{
         record::{Fact, Facts},
         scan,
         step::Stop,
+        stored_key,
     },
     disposal::erasure,
     field::{owner, strays},
@@ -368,7 +369,7 @@ pub(crate) fn expire_copies_of_gone_items(decision: &mut Decision<'_>) -> Result
         let Some((last, _)) = page.last() else { return Ok(()) };
         after = Some(last.clone());
         for (key, row) in page {
-            let id = erasure::parse_trailing_item_id(UPLOADS.name, &key)?;
+            let id = stored_key::parse_trailing_item_id(UPLOADS.name, &key)?;
             let is_of_gone = match row.repeats.or(row.recovers) {
                 Some(item) => ITEMS.read(&*decision.rows, &item)?.is_none(),
                 None => holds_bytes_of_gone_item(decision, id, &row)?,

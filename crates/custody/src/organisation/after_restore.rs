@@ -17,8 +17,9 @@ use crate::{
         step::Stop,
     },
     disposal::{
-        self, BatchRow, BatchState, DISPOSALS,
-        removal::{self, REMOVALS, RemovalRow, RemovalState},
+        BatchRow, BatchState, DISPOSALS, batches, numbers,
+        removal::{REMOVALS, RemovalRow, RemovalState},
+        removals,
     },
     registers::{
         decision::Decision,
@@ -85,8 +86,8 @@ pub(super) fn freeze_disposal_and_void_grants(
 pub(super) fn skip_serial_numbers(rows: &mut dyn Rows, lost_histories: u8) -> Result<(), Stop> {
     const MILLION: u64 = 1_000_000;
     // Corrections and draws are far fewer than either.
-    let newest = disposal::erasure::next_batch_or_removal_number(rows)?
-        .max(COUNTERS.read(rows, &())?.unwrap_or_default().requests);
+    let newest =
+        numbers::next_batch_or_removal_number(rows)?.max(COUNTERS.read(rows, &())?.unwrap_or_default().requests);
     NUMBERS_LEFT_OUT.write(rows, &(), &(((newest + MILLION / 2) / MILLION + u64::from(lost_histories)) * MILLION));
     Ok(())
 }
@@ -97,7 +98,7 @@ fn void_disposal_and_removal_approvals(decision: &mut Decision<'_>, restore: Rec
     for row in all_rows(&DISPOSALS, &*decision.rows)? {
         if matches!(row.state, BatchState::LegalApproved | BatchState::Approved) {
             decision.append_record(Act::DisposalVoid, Rule::C4, Vec::new(), facts((Fact::Batch, Value::from(row.id))));
-            disposal::write_batch(
+            batches::write_batch(
                 decision.rows,
                 &BatchRow { state: BatchState::Proposed, approvals: Vec::new(), ..row },
             );
@@ -112,7 +113,7 @@ fn void_disposal_and_removal_approvals(decision: &mut Decision<'_>, restore: Rec
                 facts((Fact::Removal, Value::from(row.id))),
             );
             let row = RemovalRow { state: RemovalState::Proposed, approvals: Vec::new(), handed: None, ..row };
-            removal::write_removal(decision.rows, &row);
+            removals::write_removal(decision.rows, &row);
         }
     }
     Ok(())

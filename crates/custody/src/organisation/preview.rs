@@ -13,8 +13,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{clock, scan},
-    disposal::erasure::parse_trailing_item_id,
+    base::{clock, scan, stored_key},
     item::{ITEMS, derived::COMPANIONS},
     keeping::{
         self, KEEPING,
@@ -56,7 +55,7 @@ pub fn effects_per_unit(rows: &dyn Rows, profile: &Profile) -> Result<BTreeMap<U
         if item.retention.profile != profile.name {
             continue;
         }
-        let anyway = decided.0.get(&parse_trailing_item_id(ITEMS.name, &key)?).copied();
+        let anyway = decided.0.get(&stored_key::parse_trailing_item_id(ITEMS.name, &key)?).copied();
         let end = |versions: &VersionsRow| {
             let minimum = versions.governing_version(&item.retention).and_then(|it| it.until).unwrap_or(NO_END);
             Some(anyway.map_or(minimum, |anyway| anyway.max(minimum))).filter(|end| *end != NO_END)
@@ -90,7 +89,7 @@ impl DecidedEnds {
     fn add_item_terms(&mut self, rows: &dyn Rows, t: UnixMillis) -> Result<(), RowError> {
         for row in scan::rows_with_keys(&KEEPING, rows, &()) {
             let (key, said) = row?;
-            let item = parse_trailing_item_id(KEEPING.name, &key)?;
+            let item = stored_key::parse_trailing_item_id(KEEPING.name, &key)?;
             keeping::extensions_in_force(rows, &said, t)?
                 .iter()
                 .for_each(|one| self.keep_at_least_until(item, one.until));
@@ -108,7 +107,10 @@ impl DecidedEnds {
                 continue;
             }
             for attached in scan::rows_with_keys(&ACTIVITY_ITEMS, rows, &StoredKey(activity)) {
-                self.keep_at_least_until(parse_trailing_item_id(ACTIVITY_ITEMS.name, &attached?.0)?, NO_END);
+                self.keep_at_least_until(
+                    stored_key::parse_trailing_item_id(ACTIVITY_ITEMS.name, &attached?.0)?,
+                    NO_END,
+                );
             }
         }
         Ok(())
@@ -121,7 +123,7 @@ impl DecidedEnds {
             for bound in scan::rows_with_keys(&CASE_ITEMS, rows, &case.id) {
                 let (key, binding) = bound?;
                 if !correction::is_in_force(rows, binding.corrected, t)? {
-                    self.keep_at_least_until(parse_trailing_item_id(CASE_ITEMS.name, &key)?, until);
+                    self.keep_at_least_until(stored_key::parse_trailing_item_id(CASE_ITEMS.name, &key)?, until);
                 }
             }
         }
@@ -131,7 +133,7 @@ impl DecidedEnds {
     fn equalize_film_and_companion_ends(&mut self, rows: &dyn Rows) -> Result<(), RowError> {
         for row in scan::rows_with_keys(&COMPANIONS, rows, &()) {
             let (key, companion) = row?;
-            let film = parse_trailing_item_id(COMPANIONS.name, &key[..key.len() / 2])?;
+            let film = stored_key::parse_trailing_item_id(COMPANIONS.name, &key[..key.len() / 2])?;
             if let Some(until) = self.0.get(&film).max(self.0.get(&companion)).copied() {
                 self.keep_at_least_until(film, until);
                 self.keep_at_least_until(companion, until);

@@ -14,8 +14,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{clock, rules::Rules, scan, step::Stop},
-    disposal::erasure::parse_trailing_item_id,
+    base::{clock, rules::Rules, scan, step::Stop, stored_key},
     field::{
         activity::{self, ACTIVITIES, row::ItemTimesRow},
         activity_rules::{self, AttachItem},
@@ -438,7 +437,7 @@ fn placed_and_tagged_matters(
 /// Every item that was ever in an activity.
 pub(super) fn items_ever_attached(rows: &dyn Rows, activity: &ActivityId) -> Result<Vec<ItemId>, RowError> {
     let attached = ACTIVITY_ITEMS.scan(rows, activity, None, limits::ACTIVITY_ITEMS_MAX)?;
-    attached.iter().map(|(key, _)| parse_trailing_item_id(ACTIVITY_ITEMS.name, key)).collect()
+    attached.iter().map(|(key, _)| stored_key::parse_trailing_item_id(ACTIVITY_ITEMS.name, key)).collect()
 }
 
 /// A matter that an index names.

@@ -6,9 +6,12 @@ use std::{collections::BTreeMap, str::FromStr};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use minicbor::bytes::ByteVec;
-use strongroom_types::{BatchId, ClusterId, NodeId, RecordSeq};
+use strongroom_types::{BatchId, ClusterId, NodeId, RecordSeq, rows::encode};
 
-use super::{AttestKeys, ErasureSite, NoteErasure, disk_receipt_bytes_to_sign, key_attestation_bytes_to_sign};
+use super::{
+    ErasureSite,
+    row::{AttestKeys, NoteErasure},
+};
 use crate::base::record::{Fact, Facts, Record};
 
 const PREFIX: &str = "erasure.";
@@ -225,4 +228,22 @@ impl<'a> Lines<'a> {
             vkey: self.parse_value(&format!("key.{key}")).ok()?,
         })
     }
+}
+
+/// Begins the text that a node signs for an erasure, so that the signature fits nothing else.
+const RECEIPT_DOMAIN: &[u8] = b"strongroom erasure receipt v1\n";
+
+/// Begins the text that a node signs for keys that are gone.
+const KEYS_DOMAIN: &[u8] = b"strongroom keys gone v1\n";
+
+/// The bytes that a node signs when a disk of it has erased.
+#[must_use]
+pub fn disk_receipt_bytes_to_sign(cluster: ClusterId, node: NodeId, note: &NoteErasure) -> Vec<u8> {
+    [RECEIPT_DOMAIN, &encode(&(cluster, node, note.disk, note.order, note.shards, note.payload_bytes))].concat()
+}
+
+/// The bytes that a node signs when its replica holds no key of a batch any more.
+#[must_use]
+pub fn key_attestation_bytes_to_sign(cluster: ClusterId, node: NodeId, word: &AttestKeys) -> Vec<u8> {
+    [KEYS_DOMAIN, &encode(&(cluster, node, word.batch, word.purged_to))].concat()
 }

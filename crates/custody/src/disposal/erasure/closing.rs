@@ -10,8 +10,8 @@ use strongroom_types::{
 };
 
 use super::{
-    CloseLost, ErasureSite, LOST, LostSiteRow, PARTS, SiteErasureRow, SiteErasureState, joint, pending_orders_of_site,
-    removed,
+    CloseLost, ErasureSite, LostSiteRow, SiteErasureRow, SiteErasureState, joint, removed,
+    sites::{self, LOST, PARTS},
 };
 use crate::{
     base::{
@@ -20,7 +20,7 @@ use crate::{
         rules::Rules,
         step::{DisposalStepRow, Stop},
     },
-    disposal::SUPERVISORS_COUNT,
+    disposal::{numbers, supervisors::SUPERVISORS_COUNT},
     registers::{
         access::require_different_person,
         decision::Decision,
@@ -145,7 +145,7 @@ fn check_site_may_be_closed(rows: &dyn Rows, target: ErasureSite, fate: MediumFa
     if fate.is_known() {
         refuse!(WrongState, Rule::C4, msg!("medium-not-removed", target), msg!("hint-remove-before-signing"));
     }
-    if pending_orders_of_site(rows, target, 1)?.is_empty() {
+    if sites::pending_orders_of_site(rows, target, 1)?.is_empty() {
         refuse!(WrongState, Rule::C4, msg!("lost-target-not-awaited", target), msg!("hint-close-only-awaited"));
     }
     Ok(())
@@ -219,27 +219,17 @@ fn row_with_signature(
     })
 }
 
-/// Has an erasure's closed parts name the newest closure of their media, which may have corrected a fate.
-pub(super) fn update_to_newest_closures(rows: &mut dyn Rows, number: BatchId) -> Result<(), RowError> {
-    for (site, part) in super::read_all_site_rows(rows, number)? {
-        if let Some(part) = site_row_with_newer_closure(rows, site, &part)? {
-            PARTS.write(rows, &(number, site), &part);
-        }
-    }
-    Ok(())
-}
-
 /// The parts that lie under `number`, as the certificate of `batch` names them. Supervisors must see what they will sign.
 pub fn site_rows_to_certify(
     rows: &dyn Rows,
     batch: BatchId,
     number: BatchId,
 ) -> Result<Vec<(ErasureSite, SiteErasureRow)>, Stop> {
-    let mut parts = super::read_all_site_rows(rows, number)?;
-    let is_open = super::read_execution(rows, batch)?.is_some_and(|it| it.signatures.len() < SUPERVISORS_COUNT);
+    let mut parts = sites::read_all_site_rows(rows, number)?;
+    let is_open = numbers::read_execution(rows, batch)?.is_some_and(|it| it.signatures.len() < SUPERVISORS_COUNT);
     if is_open && Rules::read(rows)?.accounts_for_removed_media() {
         for (site, part) in &mut parts {
-            if let Some(newer) = site_row_with_newer_closure(rows, *site, part)? {
+            if let Some(newer) = removed::site_row_with_newer_closure(rows, *site, part)? {
                 *part = newer;
             }
         }
@@ -247,24 +237,13 @@ pub fn site_rows_to_certify(
     Ok(parts)
 }
 
-/// None unless the part names a closure that a newer one has replaced.
-fn site_row_with_newer_closure(
-    rows: &dyn Rows,
-    site: ErasureSite,
-    part: &SiteErasureRow,
-) -> Result<Option<SiteErasureRow>, RowError> {
-    let SiteErasureState::Lost { seq } = part.state else { return Ok(None) };
-    let newest = removed::last_closure_record(rows, site)?.filter(|newest| *newest > seq);
-    Ok(newest.map(|seq| SiteErasureRow { state: SiteErasureState::Lost { seq }, ..part.clone() }))
-}
-
 /// Closes a bounded number of the parts that wait, and returns the node of each. Said again, it goes on.
 fn close_pending_as_lost(rows: &mut dyn Rows, site: ErasureSite, seq: RecordSeq) -> Result<Vec<NodeId>, Stop> {
     let mut nodes = Vec::new();
-    for (_, batch) in pending_orders_of_site(rows, site, limits::PAGE_ROWS_MAX)? {
+    for (_, batch) in sites::pending_orders_of_site(rows, site, limits::PAGE_ROWS_MAX)? {
         let Some(part) = PARTS.read(rows, &(batch, site))? else { continue };
         nodes.push(part.node);
-        super::mark_site_finished(
+        sites::mark_site_finished(
             rows,
             batch,
             site,

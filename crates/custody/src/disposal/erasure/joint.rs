@@ -13,9 +13,10 @@ use strongroom_types::{
 };
 
 use super::{
-    ErasureSite, PARTS, SiteErasureRow, SiteErasureState,
+    ErasureSite, SiteErasureRow, SiteErasureState,
     attestation::{Attestation, JointAttestationSummary, SiteCounts},
-    closing,
+    removed,
+    sites::{self, PARTS},
 };
 use crate::{
     base::{
@@ -25,7 +26,11 @@ use crate::{
         step::Stop,
         subtable::{Number, Subtable},
     },
-    disposal::{DISPOSALS, ExecutionRow, removal, series},
+    disposal::{
+        ExecutionRow,
+        batches::{self, DISPOSALS},
+        removals,
+    },
     registers::decision::Decision,
 };
 
@@ -63,13 +68,13 @@ impl JointErasure {
 /// The joint attestation that covers a series, a batch or a removal, if there is one.
 pub fn find_covering_erasure(rows: &dyn Rows, number: BatchId) -> Result<Option<JointErasure>, RowError> {
     let Some(row) = DISPOSALS.read(rows, &newest_first_key(number.0))? else {
-        let through = removal::find_by_number(rows, number)?.and_then(|row| row.execution?.joint);
+        let through = removals::find_by_number(rows, number)?.and_then(|row| row.execution?.joint);
         return Ok(through.map(|through| JointErasure { number, through, waiting: 0 }));
     };
     let Some(through) = row.execution.as_ref().and_then(|execution| execution.joint) else { return Ok(None) };
     match row.series {
         Some(series) => find_covering_erasure(rows, series),
-        None => Ok(Some(JointErasure { number, through, waiting: series::waiting_batch_count(&row) })),
+        None => Ok(Some(JointErasure { number, through, waiting: batches::waiting_batch_count(&row) })),
     }
 }
 
@@ -125,7 +130,7 @@ pub(super) fn store_awaited_attestation(
         return Ok(());
     }
     ATTESTATIONS.write(rows, &key, said);
-    super::mark_site_finished(rows, joint.number, keeper, &site_row_from_attestation(keeper, said, RecordSeq(0)))
+    sites::mark_site_finished(rows, joint.number, keeper, &site_row_from_attestation(keeper, said, RecordSeq(0)))
 }
 
 /// Puts the attestations into the records of one supervisor's signature. The first batch's record gets them all, and
@@ -148,7 +153,7 @@ impl Signing {
         if decision.rules.accounts_for_removed_media() {
             let parts = batch_id_holding_site_rows(&*decision.rows, number)?;
             if self.corrected.replace(parts) != Some(parts) {
-                closing::update_to_newest_closures(decision.rows, parts)?;
+                removed::update_to_newest_closures(decision.rows, parts)?;
             }
         }
         let is_first_signature = execution.signatures.len() <= 1;
@@ -178,7 +183,7 @@ fn take_attestations(
 ) -> Result<JointAttestationSummary, RowError> {
     let mut attestations = BTreeMap::new();
     let mut lost = 0;
-    for (keeper, part) in super::read_all_site_rows(rows, joint.number)? {
+    for (keeper, part) in sites::read_all_site_rows(rows, joint.number)? {
         let key = (joint.number, keeper);
         if let SiteErasureState::Lost { .. } = part.state {
             lost += 1;

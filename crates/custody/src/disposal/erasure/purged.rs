@@ -8,7 +8,7 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use super::ErasureSite;
+use super::{ErasureSite, sites};
 use crate::{
     base::subtable::{Number, Subtable},
     registers::decision::Decision,
@@ -19,7 +19,7 @@ const KEYS_PURGED: Subtable<NodeId, RecordSeq> = Subtable::new(Number::KeysPurge
 
 /// The first record whose erased keys a replica may still hold. None if it owes no attestation.
 pub fn first_record_with_unpurged_keys(rows: &dyn Rows, node: NodeId) -> Result<Option<RecordSeq>, RowError> {
-    let Some((owed, _)) = super::pending_orders_of_site(rows, ErasureSite::Replica(node), 1)?.pop() else {
+    let Some((owed, _)) = sites::pending_orders_of_site(rows, ErasureSite::Replica(node), 1)?.pop() else {
         return Ok(None);
     };
     Ok(Some(KEYS_PURGED.read(rows, node)?.map_or(owed, |purged| owed.max(RecordSeq(purged.0 + 1)))))

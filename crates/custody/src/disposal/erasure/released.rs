@@ -6,7 +6,10 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
-use crate::base::{rules::Rules, scan};
+use crate::{
+    base::{rules::Rules, scan},
+    disposal::erasure::orders,
+};
 
 /// The newest order that releases a slot of a volume on a disk, until the disk has followed it.
 const RELEASED: Table<(DiskId, VolumeId), (VolumeId, RecordSeq)> = Table::new(179, "released_places");
@@ -24,13 +27,13 @@ pub fn disk_may_hold_released_slot(
         return Ok(true);
     }
     // The table does not cover the orders of earlier rules, and any of those may be a release.
-    let followed = super::last_order_completed_by_disk(rows, disk)?;
+    let followed = orders::last_order_completed_by_disk(rows, disk)?;
     let covered_since = RELEASED.read(rows, &SINCE)?.map(|(_, seq)| seq);
     let is_uncovered = |seq: RecordSeq| covered_since.is_none_or(|since| seq < since);
     if !followed.is_none_or(is_uncovered) {
         return Ok(false);
     }
-    let next = super::orders_after(rows, followed, 1)?;
+    let next = orders::orders_after(rows, followed, 1)?;
     Ok(next.iter().any(|(seq, _)| is_uncovered(*seq)))
 }
 

@@ -3,11 +3,14 @@
 //! The topology knows which they are, and `strongroom_machine` keeps this register in line with it.
 
 use strongroom_types::{
-    NodeId, RecordSeq, UnixMillis,
+    BatchId, NodeId, RecordSeq, UnixMillis,
     rows::{RowError, Rows},
 };
 
-use super::{ErasureSite, LOST};
+use super::{
+    ErasureSite, SiteErasureRow, SiteErasureState,
+    sites::{self, LOST, PARTS},
+};
 use crate::base::subtable::{Number, Subtable};
 
 const REMOVED: Subtable<ErasureSite, RemovedMedium> = Subtable::new(Number::RemovedMedia, "removed_media");
@@ -62,4 +65,25 @@ pub fn replace_all_media(rows: &mut dyn Rows, media: &[RemovedMedium]) -> Result
         REMOVED.write(rows, new.site, new);
     }
     Ok(())
+}
+
+/// Has an erasure's closed parts name the newest closure of their media, which may have corrected a fate.
+pub(super) fn update_to_newest_closures(rows: &mut dyn Rows, number: BatchId) -> Result<(), RowError> {
+    for (site, part) in sites::read_all_site_rows(rows, number)? {
+        if let Some(part) = site_row_with_newer_closure(rows, site, &part)? {
+            PARTS.write(rows, &(number, site), &part);
+        }
+    }
+    Ok(())
+}
+
+/// None unless the part names a closure that a newer one has replaced.
+pub(super) fn site_row_with_newer_closure(
+    rows: &dyn Rows,
+    site: ErasureSite,
+    part: &SiteErasureRow,
+) -> Result<Option<SiteErasureRow>, RowError> {
+    let SiteErasureState::Lost { seq } = part.state else { return Ok(None) };
+    let newest = last_closure_record(rows, site)?.filter(|newest| *newest > seq);
+    Ok(newest.map(|seq| SiteErasureRow { state: SiteErasureState::Lost { seq }, ..part.clone() }))
 }

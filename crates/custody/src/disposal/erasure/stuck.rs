@@ -4,8 +4,14 @@ use std::collections::BTreeSet;
 
 use strongroom_types::{NodeId, UnixMillis, rows::Rows};
 
-use super::{ErasureSite, PARTS, PARTS_PENDING, joint, removed};
-use crate::base::{scan, step::Stop};
+use super::{
+    ErasureSite, joint, removed,
+    sites::{self, PARTS, PARTS_PENDING},
+};
+use crate::{
+    base::{scan, step::Stop},
+    disposal::numbers,
+};
 
 /// A disk erases within seconds, and a replica purges within minutes.
 const PATIENCE_MS: i64 = 3600 * 1000;
@@ -31,11 +37,12 @@ pub fn find_all(rows: &dyn Rows, now: UnixMillis) -> Result<Vec<StuckErasure>, S
     for row in scan::rows_with_keys(&PARTS_PENDING, rows, &()).take(PARTS_MAX) {
         let (key, number) = row?;
         // The key ends with the order's record, so a medium's oldest part comes first.
-        let site = super::parse_site_key(&key[..key.len().saturating_sub(size_of::<u64>())])?;
+        let site = sites::parse_site_key(&key[..key.len().saturating_sub(size_of::<u64>())])?;
         if !seen.insert(site) {
             continue;
         }
-        let (Some(part), Some(execution)) = (PARTS.read(rows, &(number, site))?, super::read_execution(rows, number)?)
+        let (Some(part), Some(execution)) =
+            (PARTS.read(rows, &(number, site))?, numbers::read_execution(rows, number)?)
         else {
             continue;
         };
@@ -43,7 +50,7 @@ pub fn find_all(rows: &dyn Rows, now: UnixMillis) -> Result<Vec<StuckErasure>, S
         let is_removed = removed::read_medium(rows, site)?.is_some();
         let is_running = joint::find_covering_erasure(rows, number)?.is_some_and(|joint| joint.waiting > 0);
         if is_removed || !is_running && now.ms_since(since) > PATIENCE_MS {
-            let matter = super::batch_or_removal_fact(rows, number)?.1.to_string();
+            let matter = numbers::batch_or_removal_fact(rows, number)?.1.to_string();
             stuck.push(StuckErasure { site, node: part.node, matter, since, is_removed });
         }
     }
