@@ -10,7 +10,10 @@ use crate::{
         replacement::{PROPOSED, ReplacePerson},
     },
     holders::{COPIES, CopyOrder, HOLDERS, ORDERED, decisions::CloseHolder, report::SIGHTINGS},
-    inbox::{Desk, Entry, TYPED},
+    inbox::{
+        desk::{Desk, TYPED},
+        entry::Entry,
+    },
     item::trace,
     keeping::standing,
     registers::two_person,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::{act::Act, inbox::Kind};
-use strongroom_types::{Role, Rule, SessionId, limits, states::MandateState};
+use strongroom_types::{Role, Rule, SessionId, limits, msg, rows::Key, states::MandateState};
 
 use crate::{
     base::{rules::Rules, step::Stop},
@@ -13,7 +13,10 @@ use crate::{
         removal::{ExecuteRemoval, REMOVALS, RemovalState, RemovalStep, StepRemoval},
     },
     field::owner::OwningUnitFinder,
-    inbox::{Desk, Entry, LIST_COST_MAX, TYPED, parse_name_key},
+    inbox::{
+        desk::{self, Desk, LIST_COST_MAX, TYPED},
+        entry::Entry,
+    },
     ingest::{
         camera::{self, CorrectCamera},
         quarantine::{ReleaseQuarantine, first_release_signature},
@@ -23,26 +26,26 @@ use crate::{
         ITEMS,
         loss::{self, OPEN_LOSSES},
     },
-    keeping::transfer::check_rights_over_item,
     keeping::{
         case::{ArchiveCase, CASES, CaseFileTerm, CaseState},
         correction::{self, ApproveCorrection, CORRECTIONS},
         hold::{HOLDS, HoldState, ReleaseHold},
-        transfer::{AnswerCase, CASE_OFFERS},
+        transfer::{AnswerCase, CASE_OFFERS, check_rights_over_item},
     },
-    organisation::after_restore::ResumeDisposal,
     organisation::{
         admission::{ADMISSIONS, ApproveNode, Candidate},
+        after_restore::ResumeDisposal,
         proposal::{ApproveProfile, PROPOSALS},
         rotation::{self, ApproveKeys, ClusterKeyRotationState},
         unit_change::{ApproveUnitChange, UNIT_CHANGES},
         voters,
     },
     pending::{self, Group},
-    registers::access::require_agency_wide,
-    registers::freeze,
-    registers::two_person,
-    registers::validity::{self, Stage},
+    registers::{
+        access::require_agency_wide,
+        freeze, two_person,
+        validity::{self, Stage},
+    },
     request::{
         self, ApproveRequest, REQUESTS_DUE, RequestRow, RequestState, RequestStatus,
         approval::{self, AttestPaper, ConfirmOral},
@@ -55,7 +58,6 @@ use crate::{
         card::{Field, IndexPosition},
     },
 };
-use strongroom_types::{msg, rows::Key};
 
 /// Every request that is pending or granted has an end that is still to come, so the others are never read. Nor are
 /// the grants that were used. The soonest ends come first. A new request ends last, so if those take half of what the
@@ -77,7 +79,7 @@ pub(super) fn add_entries_for_all_requests(desk: &mut Desk<'_>) -> Result<(), St
         if is_open && seen.insert(id) {
             add_entries_for_request(desk, &request::read(desk.rows, id)?)?;
         }
-        is_long = is_indexed && open.is_none() && desk.meter.cost() > super::LIST_COST_MAX / 2;
+        is_long = is_indexed && open.is_none() && desk.meter.cost() > LIST_COST_MAX / 2;
         Ok(!is_long)
     })?;
     if !is_long {
@@ -343,7 +345,7 @@ pub(super) fn add_profile_and_unit_entries(desk: &mut Desk<'_>) -> Result<(), St
 pub(super) fn add_mandate_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     desk.for_each_row(&MANDATES, &(), |desk, key, row| {
         for one in row.mandates {
-            let Some(holder) = parse_name_key(key) else { continue };
+            let Some(holder) = desk::parse_name_key(key) else { continue };
             if one.state_at(desk.now) != MandateState::Unconfirmed {
                 continue;
             }

@@ -7,7 +7,10 @@ use strongroom_types::{ActivityId, ItemId, Role};
 
 use crate::{
     base::{clock, step::Stop},
-    inbox::{Desk, Entry, parse_name_key},
+    inbox::{
+        desk::{self, Desk},
+        entry::Entry,
+    },
     item::ITEMS,
     keeping::{
         self, KEEPING, TriggerRow,
@@ -35,7 +38,7 @@ pub(super) fn add_disc_burning_entries(desk: &mut Desk<'_>) -> Result<(), Stop> 
         standing(row.triggers)?.map_or(Ok(()), |set| look(desk, key, &set))
     })?;
     desk.for_each_row(&ACTIVITY_KEEPING, &(), |desk, key, row| {
-        let Some((activity, set)) = parse_name_key::<ActivityId>(key).zip(standing(row.triggers)?) else {
+        let Some((activity, set)) = desk::parse_name_key::<ActivityId>(key).zip(standing(row.triggers)?) else {
             return Ok(());
         };
         desk.for_each_row(&ACTIVITY_ITEMS, &activity, |desk, key, attached| {

@@ -10,7 +10,7 @@ use strongroom_types::{
 use crate::{
     base::step::Stop,
     field::{matter::DOUBTS, station},
-    inbox::{Desk, Entry},
+    inbox::{desk::Desk, entry::Entry},
     item::{ITEMS, index::ITEMS_BY_DEVICE},
     registers::equipment::{DEVICES, DeviceRow},
     search::{self, visits},

@@ -9,7 +9,11 @@ use strongroom_types::{ItemId, Role, UnixMillis, limits};
 use crate::{
     base::step::Stop,
     field::{activity, late::RecordingDeadlines, report, unassigned},
-    inbox::{Desk, Entry, LIST_COST_MAX, work},
+    inbox::{
+        desk::{Desk, LIST_COST_MAX},
+        entry::Entry,
+        work,
+    },
     item,
     search::{self, PageRequest, Query, card::IndexPosition},
 };

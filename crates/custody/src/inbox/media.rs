@@ -6,7 +6,10 @@ use strongroom_types::{MediumFate, msg, rows::RowError};
 use crate::{
     base::step::Stop,
     disposal::erasure::{CloseLost, ErasureSite, LOST, closing},
-    inbox::{Desk, Entry, TYPED},
+    inbox::{
+        desk::{Desk, TYPED},
+        entry::Entry,
+    },
 };
 
 pub(super) fn add_medium_fate_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {

@@ -8,7 +8,7 @@ use strongroom_types::{RequestId, time::DAY_MS};
 
 use crate::{
     base::step::Stop,
-    inbox::{Desk, Entry},
+    inbox::{desk::Desk, entry::Entry},
     registers::access,
     request::{
         self,

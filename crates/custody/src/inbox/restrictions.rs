@@ -7,7 +7,7 @@ use strongroom_types::{ItemId, Joint, Message, Role, UnixMillis, msg, suspicion,
 use crate::{
     base::step::Stop,
     disposal::{DISPOSAL_BY_ITEM, removal},
-    inbox::{Desk, Entry},
+    inbox::{desk::Desk, entry::Entry},
     item::{self, recording::Recording},
     keeping::{
         self, Class, RestrictionKind, RestrictionsAndClass,

@@ -23,7 +23,10 @@ use crate::{
         notice::{self, AcknowledgeNotice, NOTICES},
         report::{self, PreservationStatus},
     },
-    inbox::{Desk, Entry, LIST_COST_MAX, TYPED, parse_name_key},
+    inbox::{
+        desk::{self, Desk, LIST_COST_MAX, TYPED},
+        entry::Entry,
+    },
     inspection::{
         self, AnswerRectification, INSPECTION_RESULTS, InspectionId,
         draw::{DRAWS, TARGETS, row::DrawState},
@@ -74,7 +77,7 @@ pub(super) fn add_viewing_list_entries(desk: &mut Desk<'_>) -> Result<(), Stop> 
 pub(super) fn add_device_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     let mut uncollected = Vec::new();
     desk.for_each_row(&DEVICE_CUSTODY, &(), |desk, key, row| {
-        let Some(device) = parse_name_key::<DeviceId>(key) else { return Ok(()) };
+        let Some(device) = desk::parse_name_key::<DeviceId>(key) else { return Ok(()) };
         if let Some(offer) = row.offer {
             let entry = Entry { from: Some(offer.by), since: Some(offer.at), ..Entry::new(Kind::TakeDevice, &device) };
             desk.add_entry_by_dry_run(entry, AnswerOffer { device: device.clone(), declined: None }.into())?;
@@ -109,7 +112,7 @@ pub(super) fn add_device_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
 
 pub(super) fn add_sealed_device_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     desk.for_each_row(&DEVICE_CUSTODY, &(), |desk, key, row| {
-        let Some(device) = parse_name_key::<DeviceId>(key) else { return Ok(()) };
+        let Some(device) = desk::parse_name_key::<DeviceId>(key) else { return Ok(()) };
         if !history::is_sealed_under_current_rules(desk.rows, &device, &row.place)? {
             return Ok(());
         }
@@ -355,7 +358,7 @@ pub(super) fn add_new_certificate_entries(desk: &mut Desk<'_>) -> Result<(), Sto
     let Some(role) = key_oversight_role(desk) else { return Ok(()) };
     let is_office = |role: &Role| *role == Role::UnitHead || (role.is_person() && role.is_privileged());
     desk.for_each_row(&SPONSORS, &(), |desk, key, row| {
-        if let Some(id) = parse_name_key::<PrincipalId>(key)
+        if let Some(id) = desk::parse_name_key::<PrincipalId>(key)
             .filter(|id| row.is_recent(desk.now) && ![id, &row.by].contains(&&desk.who.id))
             && let Some(person) = access::read_principal(desk.rows, &id)?
             && person.revoked_at.is_none()
