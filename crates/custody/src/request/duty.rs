@@ -52,7 +52,7 @@ pub(super) fn is_own_item(
 }
 
 /// The duty that the reader has at a request that waits, and that is about this item.
-pub(super) fn duty_for_request(
+pub(super) fn duty_to_view_at_waiting_request(
     decision: &Decision<'_>,
     reader: &PrincipalRow,
     id: RequestId,

@@ -152,7 +152,7 @@ pub(crate) fn begin(decision: &mut Decision<'_>, command: &BeginSession) -> Resu
     }
     match &command.under {
         SessionRight::CopyOut(id) => begin_under_grant(decision, command, &reader, *id, None),
-        SessionRight::View(id, item) => match duty::duty_for_request(decision, &reader, *id, *item)? {
+        SessionRight::View(id, item) => match duty::duty_to_view_at_waiting_request(decision, &reader, *id, *item)? {
             Some(duty) => begin_duty_view(decision, command.session, &reader, *item, duty, Some(*id), &id.to_string()),
             None => begin_under_grant(decision, command, &reader, *id, Some(*item)),
         },

@@ -242,7 +242,7 @@ impl<'a, R: Rows + ?Sized> ReasonsToKeep<'a, R> {
         let mut kept = self.terms_holds_and_open_questions(id, item)?;
         let had_matched = |hold: &&KeptUntil| obligations.iter().any(|obligation| obligation.seq == hold.seq);
         kept.extend(self.by_query.iter().filter(had_matched).cloned());
-        kept.extend(waiting::questions_for_head(self.rows, id)?);
+        kept.extend(waiting::questions_outliving_item(self.rows, id)?);
         Ok(kept)
     }
 

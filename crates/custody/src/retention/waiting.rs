@@ -78,7 +78,7 @@ pub(super) fn quarantine_and_mark_reasons(
 }
 
 /// The questions about an item that its unit's head can answer after the item is gone.
-pub(super) fn questions_for_head(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<KeptUntil>, RowError> {
+pub(super) fn questions_outliving_item(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Vec<KeptUntil>, RowError> {
     let mark = mark::find_unanswered_notice(rows, id)?.map(|notice| OpenQuestion::Mark.into_reason(id, notice));
     let prompts = long_term::notice_seqs_with_open_triggers(rows, None, Some(id))?.into_iter();
     Ok(mark.into_iter().chain(prompts.map(|notice| OpenQuestion::Prompt.into_reason(id, notice))).collect())

@@ -127,7 +127,7 @@ fn find_request_to_approve(
     }
     for (request, items) in by_request {
         // The duty to approve is the same for all items of a request.
-        if duty::duty_for_request(decision, reader, request, items[0])? == Some(Duty::Approving) {
+        if duty::duty_to_view_at_waiting_request(decision, reader, request, items[0])? == Some(Duty::Approving) {
             return Ok(Some((request, items)));
         }
     }
