@@ -78,7 +78,7 @@ def test_a_camera_is_docked_by_its_number_and_at_the_time_of_the_cluster(cluster
         assert int(json.loads(liar.bodies[attempt])["stationTimeUnixMs"]) == BEGAN_MS
 
 
-@pytest.mark.parametrize("spelling", ["cam{}", "ＣＡＭ{}", "CAM·{}", "ＳＮ－{}", "usb-sn-{}"])
+@pytest.mark.parametrize("spelling", ["cam{}", "ＣＡＭ{}", "CAM·{}", "ＳＮ－{}", "usb-sn-{}", "USB-sn-{}"])
 def test_a_camera_is_docked_under_another_spelling(spelling, cluster, camera):
     digits = camera.device.removeprefix("CAM")
     cluster.run("device numbers", camera.device, f"SN-{digits}")
@@ -191,7 +191,8 @@ def test_nothing_of_a_suspected_secret_is_sent(is_lost, cluster, camera, liar_to
         cluster.run("--as custodian device report-loss --circumstances mislaid", camera.device)
     liar = liar_to("station")
     names = (camera.device, "\ufeff" + camera.device, camera.device.replace("C", "Ｃ"))
-    for said in (*names, f"sn-{camera.device}", f"usb-SN-{camera.device}"):
+    numbers = [f"{prefix}{camera.device}" for prefix in ("sn-", "usb-SN-", "USB-sn-", "ｕｓｂ－ＳＮ－")]
+    for said in (*names, *numbers):
         with pytest.raises(Failure, match="KeepCard: .*state secret"):
             camera.dock(context=liar.context, device=said)
     assert set(liar.calls) == {"ListRoster"}

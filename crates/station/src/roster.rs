@@ -95,7 +95,8 @@ impl Roster {
     }
 
     fn device_for_number(&self, number: &str) -> Option<&String> {
-        self.numbers.get(&number.chars().map(text::to_half_width).collect::<String>().to_ascii_uppercase())
+        let number = number.chars().map(text::to_half_width).collect::<String>().to_ascii_uppercase();
+        self.numbers.get(&number).or_else(|| self.numbers.get(number.strip_prefix("USB-")?))
     }
 
     /// The device of this name, or else the only one whose name looks alike. The cluster files footage by the same rule.
@@ -126,6 +127,7 @@ mod tests {
             ("a1", "", "D1 true false false"),
             ("d2", "", "D2 true false true"),
             ("Ｓ２", "", "D2 true false true"),
+            ("usb-s2", "", "D2 true false true"),
             ("0000000", "S2", "D2 true false true"),
             ("A1", "S2", "D1 true true true"),
             ("A9", "S2", "D2 true true true"),

@@ -8,8 +8,8 @@ from ._errors import KeepCard
 from ._nodes import Nodes
 from .station.v1.station_service_pb2 import ListRosterRequest, ListRosterResponse, RosterDevice
 
-# What a station puts before a serial number.
-SERIAL_PREFIX = "usb-"
+# What a station puts before a serial number, in capitals.
+SERIAL_PREFIX = "USB-"
 LOOK_ALIKES = {"[\\s·•‧∙⋅・]": "", "[\\[{〔【〖〘]": "(", "[]}〕】〗〙]": ")", "[‐-―−]": "-"}
 
 
@@ -21,7 +21,7 @@ class Camera(NamedTuple):
 
 def look_up(nodes: Nodes, unit: str, said: str) -> Camera:
     """Finds a camera by its name or one of its numbers, and refuses one that may be a suspected secret."""
-    number = said.removeprefix(SERIAL_PREFIX)
+    number = in_capitals(said).removeprefix(SERIAL_PREFIX)
     asking, wanted = ListRosterRequest(unit_id=unit, page_size=1000), {outline(said), outline(number)}
     alike: list[RosterDevice] = []
     while True:
@@ -34,7 +34,7 @@ def look_up(nodes: Nodes, unit: str, said: str) -> Camera:
     if any(one.sealed for one in named or alike):
         raise KeepCard(f"{said} is sealed as a suspected state secret: hand it to the secrecy office")
     spelt = [one for one in alike if folded(one.device_id) == folded(said)]
-    numbered = [one for one in alike if in_capitals(number) in map(in_capitals, one.numbers)]
+    numbered = [one for one in alike if {number, in_capitals(said)} & set(map(in_capitals, one.numbers))]
     meant = named or (spelt if len(spelt) == 1 else numbered)
     return Camera(meant[0].device_id if meant else said, page.now_unix_ms)
 

@@ -107,6 +107,7 @@
 //! - A register keeps a recording's labelled place, people and model beside what is typed. Its fields can be named by any form's words.
 //! - The refusal of a colleague's recording, and that of an approval which is not needed any more, give their real causes.
 //! - A refusal names a targeted inspection with one `#`.
+//! - The `usb-` before a serial number counts in any case and width.
 //! - A removal names no station and no device for the copy of an item that no device recorded.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
@@ -353,6 +354,12 @@ impl Rules {
     /// Whether a camera's seal reaches footage that is filed under the camera later.
     #[must_use]
     pub const fn applies_camera_seal_to_later_footage(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether `usb-` before a serial number counts in any case and width.
+    #[must_use]
+    pub const fn reads_serial_prefix_in_any_spelling(self) -> bool {
         self.0 >= 7
     }
 

@@ -40,25 +40,27 @@ pub(crate) const FILINGS_MAX: usize = 16;
 
 /// The device that a sender means: itself if it is registered, and else the one that has it as a number.
 pub(crate) fn resolve_device(rows: &dyn Rows, said: &DeviceId) -> Result<DeviceId, RowError> {
-    let device = match unregistered_camera_number(rows, said)? {
-        Some(number) => numbers::find_device_by_number(rows, &number)?,
-        None => None,
-    };
-    Ok(device.unwrap_or_else(|| said.clone()))
+    for number in possible_camera_numbers(rows, said)? {
+        if let Some(device) = numbers::find_device_by_number(rows, &number)? {
+            return Ok(device);
+        }
+    }
+    Ok(said.clone())
 }
 
 /// Remembers an item if its device is not registered.
 pub(crate) fn index_if_camera_unregistered(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
-    let Some(number) = unregistered_camera_number(rows, device_at_seal(item))? else { return Ok(()) };
-    STRAYS.write(rows, &(number.clone(), id), &id);
-    if numbers::find_device_by_number(rows, &number)?.is_some() {
-        TO_REFILE.write(rows, &number, &(number.clone(), None));
+    for number in possible_camera_numbers(rows, device_at_seal(item))? {
+        STRAYS.write(rows, &(number.clone(), id), &id);
+        if numbers::find_device_by_number(rows, &number)?.is_some() {
+            TO_REFILE.write(rows, &number, &(number.clone(), None));
+        }
     }
     Ok(())
 }
 
 pub(crate) fn remove_item_from_index(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
-    if let Some(number) = unregistered_camera_number(rows, device_at_seal(item))? {
+    for number in possible_camera_numbers(rows, device_at_seal(item))? {
         STRAYS.remove(rows, &(number, id));
     }
     Ok(())
@@ -179,13 +181,16 @@ fn device_at_seal(item: &ItemRow) -> &DeviceId {
     item.filed_before.first().unwrap_or(&item.description.device)
 }
 
-/// None for a registered device and for a desk. A station puts `usb-` before a serial number.
-fn unregistered_camera_number(rows: &dyn Rows, said: &DeviceId) -> Result<Option<DeviceId>, RowError> {
+/// The numbers that a name may stand for, the likeliest first; none for a registered device and for a desk. A station puts
+/// `usb-` before a serial number. In another case or width, that may be the prefix or a part of the number.
+fn possible_camera_numbers(rows: &dyn Rows, said: &DeviceId) -> Result<Vec<DeviceId>, RowError> {
     let rules = Rules::read(rows)?;
     if said.is_desk() || !rules.files_footage_by_camera_number() || DEVICES.read(rows, said)?.is_some() {
-        return Ok(None);
+        return Ok(Vec::new());
     }
     let typed = said.as_str().strip_prefix("usb-").unwrap_or(said.as_str());
     let narrow = |letter| if rules.reads_full_width_numbers() { text::to_half_width(letter) } else { letter };
-    Ok(typed.chars().map(narrow).collect::<String>().to_ascii_uppercase().parse().ok())
+    let number = typed.chars().map(narrow).collect::<String>().to_ascii_uppercase();
+    let serial = if rules.reads_serial_prefix_in_any_spelling() { number.strip_prefix("USB-") } else { None };
+    Ok([number.as_str()].into_iter().chain(serial).filter_map(|number| number.parse().ok()).collect())
 }

@@ -196,14 +196,25 @@ fn a_short_log_that_was_removed_is_turned_away_and_an_equal_one_of_another_film_
 }
 
 #[test]
-fn a_number_in_full_width_is_that_of_its_sealed_camera() {
-    let found = run_under_old_and_new_rules(&Cluster::new(), |cluster| {
-        cluster.apply_ok("custodian", stations::number_device_command("D1", &["SN4711"]));
-        cluster.apply_ok("station", removals::seal_device_in_envelope_command("MF-1", None));
-        apply_all_as_station(cluster, [seal_named_file_command(1, "F1.MP4", device_number_setter("ｓｎ４７１１"))]);
-        [cluster.item_row(1).description.device.as_str() == "D1", kinds(cluster, 1) == [SuspectedSecret]]
-    });
-    assert_eq!(found, [[false; 2], [true; 2]]);
+fn a_number_in_any_case_and_width_is_that_of_its_sealed_camera() {
+    for said in ["ｓｎ４７１１", "USB-sn4711", "ｕｓｂ－ＳＮ４７１１"] {
+        let found = run_under_old_and_new_rules(&Cluster::new(), |cluster| {
+            cluster.apply_ok("custodian", stations::number_device_command("D1", &["SN4711"]));
+            cluster.apply_ok("station", removals::seal_device_in_envelope_command("MF-1", None));
+            apply_all_as_station(cluster, [seal_named_file_command(1, "F1.MP4", device_number_setter(said))]);
+            [cluster.item_row(1).description.device.as_str() == "D1", kinds(cluster, 1) == [SuspectedSecret]]
+        });
+        assert_eq!(found, [[false; 2], [true; 2]], "{said}");
+    }
+}
+
+#[test]
+fn a_number_that_itself_begins_with_usb_is_found_before_and_after_it_is_registered() {
+    let mut cluster = Cluster::new();
+    apply_all_as_station(&mut cluster, [seal_named_file_command(1, "F1.MP4", device_number_setter("USB-7"))]);
+    cluster.apply_ok("custodian", stations::number_device_command("D1", &["USB-7"]));
+    apply_all_as_station(&mut cluster, [seal_named_file_command(2, "F2.MP4", device_number_setter("USB-7"))]);
+    assert_eq!([1, 2].map(|number| cluster.item_row(number).description.device.to_string()), ["D1", "D1"]);
 }
 
 #[test]

@@ -9,8 +9,8 @@ import java.util.Locale;
 
 /** Which camera a dock means, by the cluster's register. */
 final class Camera {
-    /** What a station puts before a serial number. */
-    private static final String SERIAL_PREFIX = "usb-";
+    /** What a station puts before a serial number, in capitals. */
+    private static final String SERIAL_PREFIX = "USB-";
 
     final String device;
     /** By the cluster's clock. The register passes over a docking that seems older than its last entry. */
@@ -18,7 +18,8 @@ final class Camera {
 
     /** Finds a camera by its name or one of its numbers, and refuses one that may be a suspected secret. */
     Camera(Nodes nodes, String unit, String said) throws IOException {
-        String serial = said.startsWith(SERIAL_PREFIX) ? said.substring(SERIAL_PREFIX.length()) : said;
+        String whole = inCapitals(said);
+        String serial = whole.startsWith(SERIAL_PREFIX) ? whole.substring(SERIAL_PREFIX.length()) : whole;
         JsonNode named = null;
         List<String> spelt = new ArrayList<>();
         String numbered = said;
@@ -37,7 +38,8 @@ final class Camera {
                 }
                 isLikeSecret |= isSealed && resembles(name, said, serial);
                 for (JsonNode number : one.path("numbers")) {
-                    numbered = inCapitals(number.asText()).equals(inCapitals(serial)) ? name : numbered;
+                    String registered = inCapitals(number.asText());
+                    numbered = registered.equals(serial) || registered.equals(whole) ? name : numbered;
                     isLikeSecret |= isSealed && resembles(number.asText(), said, serial);
                 }
             }
