@@ -1,6 +1,6 @@
 //! A row for each item, with what its activity, device and cases say of it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use strongroom_i18n::{Lang, chinese, naming};
@@ -30,6 +30,20 @@ use crate::{
 /// Columns that a label or a register may fill. No other label comes onto a form, so none can pose as a digest or a time.
 pub(crate) const LABELS: [&str; 8] =
     ["category", "matter", "record_item", "place", "recorder", "officers", "brand_model", "format"];
+/// Cells that come from labels and activities, which a restriction hides.
+const WITHHELD: [&str; 11] = [
+    "officer",
+    "officers",
+    "recorder",
+    "place",
+    "category",
+    "matter",
+    "record_item",
+    "labelled",
+    "review_complete",
+    "review_standard",
+    "remark",
+];
 /// So many contents are named in one field.
 pub(super) const CONTENTS_MAX: usize = 5;
 /// Longer words for a kind of activity are a clause of the regulation, and not a name.
@@ -37,7 +51,8 @@ const KIND_CHARS_MAX: usize = 12;
 
 /// A request's items, numbered as their copies are: recordings first, and by corrected time.
 pub(crate) async fn fetch_request_facts(reader: &mut Reader<'_>, request: &Request) -> Result<Facts, FormError> {
-    let (hits, gone) = fetch_hits_and_gone_ids(reader, &request.item_ids).await?;
+    let (mut hits, gone) = fetch_hits_and_gone_ids(reader, &request.item_ids).await?;
+    add_cases_of_hidden_items(reader, &mut hits).await?;
     let unit = hits.first().and_then(|hit| hit.item.as_ref()).map_or(&request.unit_id, |item| &item.unit_id);
     let mut facts = reader.new_facts_for_unit(unit, &request.request_id).await?;
     // A node of an earlier release does not name the unit of items that are gone.
@@ -47,6 +62,9 @@ pub(crate) async fn fetch_request_facts(reader: &mut Reader<'_>, request: &Reque
         let shown = reader.call_if_visible(ShowCaseRequest { case_id: case.to_owned() }).await?;
         reviewed = shown.and_then(|shown| shown.case);
         facts.values = values! { case_no: case, case_title: reviewed.clone().unwrap_or_default().title };
+    }
+    if is_case_withheld(&hits) {
+        facts.values = values! { case_no: NOT_SHOWN, case_title: NOT_SHOWN };
     }
     facts.values.insert("department".to_owned(), department);
     facts.rows = build_item_rows(reader, hits, reviewed.as_ref()).await?;
@@ -260,6 +278,37 @@ fn row_for_gone_item(id: &[u8]) -> FieldValues {
     row
 }
 
+/// A search does not name the cases of an item whose words are hidden. The lists of the other items' cases have it.
+async fn add_cases_of_hidden_items(reader: &Reader<'_>, hits: &mut [Hit]) -> Result<(), FormError> {
+    let is_hidden = |hit: &Hit| hit.item.as_ref().is_some_and(has_hidden_words);
+    if !hits.iter().any(is_hidden) {
+        return Ok(());
+    }
+    let cases: BTreeSet<_> = hits.iter().flat_map(|hit| hit.case_ids.clone()).collect();
+    for case_id in cases {
+        if reader.call_if_visible(ShowCaseRequest { case_id: case_id.clone() }).await?.is_none() {
+            continue;
+        }
+        let mut bound =
+            reader.list_all(ListCaseItemsRequest { case_id: case_id.clone(), ..Default::default() }).await?;
+        bound.retain(|binding| binding.correction_id.is_empty());
+        for hit in hits.iter_mut().filter(|hit| is_hidden(hit)) {
+            if hit.item.iter().any(|item| bound.iter().any(|binding| binding.item_id == item.item_id)) {
+                hit.case_ids.push(case_id.clone());
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Whether the items may have a case that the caller cannot learn, because none of them shows its cases.
+fn is_case_withheld(hits: &[Hit]) -> bool {
+    let items = || hits.iter().filter_map(|hit| hit.item.as_ref());
+    items().any(has_hidden_words)
+        && items().all(|item| has_hidden_words(item) || item.device_id == DeviceId::DESK)
+        && hits.iter().all(|hit| hit.case_ids.is_empty())
+}
+
 /// A case that has only some of the recordings is none of the receiver's business. Scans and derived items need not be bound.
 fn common_cases(hits: &[Hit]) -> Vec<&str> {
     let goes_along =
@@ -425,7 +474,9 @@ fn build_item_row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&D
     };
     set_printed_text(&mut row, "content", printed_title(item, hit));
     row.extend(matter_cells(item, hit));
-    row.extend(hidden_cells(item));
+    if has_hidden_words(item) {
+        mark_withheld_cells(&mut row);
+    }
     row
 }
 
@@ -437,13 +488,18 @@ fn possible_recorders<'a>(item: &Item, hit: &'a Hit) -> Vec<&'a str> {
     distinct_nonempty(hit.officers.iter().flat_map(|names| names.split(NAME_SEPARATORS)).map(str::trim))
 }
 
-/// An item whose words are hidden from the caller comes without its name. What is withheld must not be called unregistered.
-fn hidden_cells(item: &Item) -> FieldValues {
-    if !item.file_name.is_empty() {
-        return FieldValues::new();
+/// What is withheld counts as recorded. Otherwise it would be called unregistered, or take a value that is typed for the others.
+fn mark_withheld_cells(row: &mut FieldValues) {
+    for name in WITHHELD {
+        if first_filled(row, &[name]).is_empty() {
+            row.insert(name.to_owned(), NOT_SHOWN.to_owned());
+        }
     }
-    let withheld = ["officer", "officers", "recorder", "place", "category", "matter", "record_item"];
-    withheld.into_iter().map(|name| (format!("{OR}{name}"), NOT_SHOWN.to_owned())).collect()
+}
+
+/// Whether the caller may not read the item's name and labels.
+fn has_hidden_words(item: &Item) -> bool {
+    naming::is_name_hidden(item) && item.labels.is_empty()
 }
 
 /// 执法事项 where no activity says it. A search's `matter` is what the recording shows, which is something else. It is only

@@ -401,6 +401,16 @@ fn check_forms_of_restricted_film(office: &Office) {
     let pdf = office.fill_form_and_assert_text(&format!("{line} --as unit-head"), "不予显示");
     let shown = pdf_text_without_spaces(&pdf);
     assert!(["未登记", "王甲", "中山路"].iter().all(|word| !shown.contains(word)), "{shown}");
+    assert!(shown.contains("案号不予显示"), "{shown}");
+
+    // A film that lacks its place joins it in a case.
+    let (other, _) = office.ingest(7, "14:00:00", "14:10:00", "--label recorder=李乙 --label officers=李乙");
+    office.run_for_json("case open C-7 --unit U1 --title 占道经营案");
+    office.run_for_json(&format!("case bind C-7 --item {item} --item {other}"));
+    let asked = office.run_for_json(&format!("request submit --act copy --item {item} --item {other} --reason 附卷"));
+    let line = format!("disc-record {} --as unit-head --field place=解放路", expect_json_string(&asked["request"]));
+    let shown = pdf_text_without_spaces(&office.fill_form_and_assert_text(&line, "案号C-7"));
+    assert_eq!(shown.matches("解放路").count(), 1, "the restricted film has a place of its own: {shown}");
 }
 
 fn check_revoked_approver_forms(office: &Office) {
