@@ -140,7 +140,9 @@ pub(super) fn plan_changes(look: &ReadContext<'_>, mut asked: PlanMachineRequest
     let changes = parse_planned_changes(&asked.changes)?;
     let planned_for = read::summary_lines(look.rows)?;
     let mut before = Overlay::new(look.rows);
-    let mut seen = jobs::move_planning_inputs(look.node);
+    // What moves anyway is counted without the new nodes: slots that are stuck now move because of them.
+    let seen_now = jobs::move_planning_inputs(look.node);
+    let mut seen = seen_now.clone();
     add_hypothetical_nodes(&mut before, &mut seen, &asked.joining)?;
     let mut changed = Overlay::new(&before);
     let told = ApplyPlan {
@@ -157,7 +159,7 @@ pub(super) fn plan_changes(look: &ReadContext<'_>, mut asked: PlanMachineRequest
         return Ok(refusing!(refusal, PlanMachineResponse { ..PlanMachineResponse::default() }));
     }
     let waiting = moves::volumes_waiting_to_move(&changed, &seen)?;
-    let mut waited = moves::volumes_waiting_to_move(&before, &seen)?;
+    let mut waited = moves::volumes_waiting_to_move(look.rows, &seen_now)?;
     // A slot that had no place, and gets one by this plan, moves because of it.
     let movable: BTreeSet<_> = waiting.iter().filter(|one| one.has_place).map(|one| one.volume).collect();
     waited.retain(|one| one.has_place || !movable.contains(&one.volume));
@@ -170,7 +172,7 @@ pub(super) fn plan_changes(look: &ReadContext<'_>, mut asked: PlanMachineRequest
     let mut without = unreadable_nodes_and_disks(look.node, &read::nodes(look.rows)?);
     without.extend(lost.map(|planned| NodeOrDisk { node: planned.node, disk: planned.disk }));
     let moves::Afterwards { risks: afterwards, stuck_volumes, crossing } = moves::simulate_moves(&changed, &seen)?;
-    let mut crossing = crossing.excess_over(&moves::simulate_moves(&before, &seen)?.crossing);
+    let mut crossing = crossing.excess_over(&moves::simulate_moves(look.rows, &seen_now)?.crossing);
     ahead.crossing.lines_with_traffic().for_each(|(district, bytes)| crossing.add_line_bytes(district, bytes));
     let busiest =
         crossing.lines_with_traffic().map(|(district, bytes)| (bytes.inward.max(bytes.outward), district)).max();

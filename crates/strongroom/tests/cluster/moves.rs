@@ -73,6 +73,20 @@ fn c3_a_node_is_lost_for_good_and_the_cluster_survives_two_more_losses() {
 }
 
 #[test]
+fn the_plan_of_a_new_node_counts_the_slots_that_wait_for_one() {
+    let cluster = Cluster::start_new(BINARY, Shape { scheme: "2+2", ..Shape::four_nodes() });
+    ingest_films(&cluster, 1, 1);
+    cluster.run_dev_verb_on_nodes("kill", &["n4"]);
+    wait_for("the word that it is lost", || cluster.run(&["cluster", "lost", "n4", "--reason", "r"]).status.success());
+    let repair = || cluster.run_for_json(&["cluster", "repair"]);
+    wait_for("a slot without a place", || repair()["stuck_volumes"].as_u64() > Some(0));
+
+    let planned = cluster.run_for_json(&["cluster", "plan", "--add", "d1=1x1TB"]);
+    assert_eq!(planned["stuck_volumes"], 0, "{planned:#}");
+    assert!(planned["moving_bytes"].as_u64() >= Some(SIZE as u64 / 2), "{planned:#}");
+}
+
+#[test]
 fn a_node_is_drained_while_footage_comes_in_and_no_client_notices() {
     let cluster = up();
     let mut stored = ingest_films(&cluster, 1, 3);
