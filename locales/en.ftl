@@ -248,6 +248,7 @@ the-fate-wiped = it was wiped
 the-fate-destroyed = it was destroyed
 medium-closed = Two people have signed. No disposal or removal waits for it any more, and their certificates name it.
 erasure-awaits-removed-media = Media of { $nodes } have left the cluster and will not answer. Two of legal, the archivist and the head sign what became of them: `strongroom disposal close-lost --node NODE` or `--disk DISK`, with `--wiped` or `--destroyed` if that is known.
+hint-readmit-before-wiping = These joined after the restored state, and may hold shards that are still needed. Readmit their nodes, and do not wipe them. If a node never returns, two of legal, the archivist and the head sign what became of it<cli>: `strongroom disposal close-lost --node NODE`</cli>.
 hint-sign-removed-media = Wipe or destroy what leaves the cluster. Two of legal, the archivist and the head then sign that<cli>: `strongroom disposal close-lost --disk DISK --wiped` or `--destroyed`. If the whole node was removed, `--node NODE` signs for all its media</cli>. Until two have signed for a medium, the erasure of footage that may be on it does not finish.
 hint-sign-fate-when-known = No erasure waits for what is closed as lost, and certificates call it not known. Two people can still sign that it was wiped or destroyed<cli>: `strongroom disposal close-lost`</cli>.
 removed-replica-holds-keys = The data folder of { $node } still holds the catalogue, with the keys of the items.

@@ -266,6 +266,7 @@ the-fate-wiped = 已整体清除
 the-fate-destroyed = 已物理销毁
 medium-closed = 两人均已签署。销毁和移交不再等待该介质，其证明中将写明该介质。
 erasure-awaits-removed-media = { $nodes } 的介质已移出集群，不会再应答。请法制部门、档案管理员、局主要负责人中的两人签署其去向：`strongroom disposal close-lost --node NODE` 或 `--disk DISK`；确知已清除或已物理销毁的，加 `--wiped` 或 `--destroyed`。
+hint-readmit-before-wiping = 这些介质所在的节点是在重建所用的状态之后加入的，其上可能存有仍然需要的分片。请重新接纳这些节点，不要清除其数据。节点确实无法恢复的，由法制部门、档案管理员、局主要负责人中的两人签署其去向<cli>：`strongroom disposal close-lost --node NODE`</cli>。
 hint-sign-removed-media = 移出集群的介质应予清除或物理销毁，再由法制部门、档案管理员、局主要负责人中的两人签署确认<cli>：`strongroom disposal close-lost --disk DISK --wiped`，物理销毁的改用 `--destroyed`。整个节点已移除的，可用 `--node NODE` 一并签署其全部介质</cli>。两人签署之前，该介质上可能存有的资料无法完成清除。
 hint-sign-fate-when-known = 已按灭失办结的介质不再妨碍清除，证明中将写明其情况不明。日后查明已清除或已物理销毁的，仍可由两人签署确认<cli>：`strongroom disposal close-lost`</cli>。
 removed-replica-holds-keys = { $node } 的数据文件夹中仍有资料目录及各资料的密钥。

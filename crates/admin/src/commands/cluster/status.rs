@@ -117,14 +117,23 @@ fn show_absent_media(page: &mut Page, status: &ShowStatusResponse) {
             state: cell::code("away_state", if it.1.lost { "lost" } else { "away" }),
         ],
     );
+    let (awaited, removed): (Vec<_>, Vec<_>) = status
+        .unaccounted_media
+        .iter()
+        .cloned()
+        .partition(|medium| medium.awaits_readmission && !medium.closed_as_lost);
+    page.write_table_if_any(&awaited, &columns![it: RemovedMedium; node, medium: disk_or_replica_name(it)]);
+    if !awaited.is_empty() {
+        page.write_message(msg!("hint-readmit-before-wiping"));
+    }
     page.write_table_if_any(
-        &status.unaccounted_media,
+        &removed,
         &columns![it: RemovedMedium; removed_from: it.node, medium: disk_or_replica_name(it), closed_as_lost],
     );
-    if status.unaccounted_media.iter().any(|medium| !medium.closed_as_lost) {
+    if removed.iter().any(|medium| !medium.closed_as_lost) {
         page.write_message(msg!("hint-sign-removed-media"));
     }
-    if status.unaccounted_media.iter().any(|medium| medium.closed_as_lost) {
+    if removed.iter().any(|medium| medium.closed_as_lost) {
         page.write_message(msg!("hint-sign-fate-when-known"));
     }
 }

@@ -385,6 +385,8 @@ fn c4_a_node_that_joined_after_the_backup_and_is_never_readmitted_is_named_in_ce
         run_expecting_success(&cluster, &format!("--as {person} disposal resume --reason r"));
     }
     assert_eq!(cluster.status()["unaccounted_media"].as_array().map(Vec::len), Some(2));
+    let shown = String::from_utf8(cluster.run(&["cluster", "status"]).stdout).expect("text");
+    assert!(shown.contains("do not wipe them") && !shown.contains("Wipe or destroy"), "{shown}");
 
     pass_days(&cluster, "200");
     let propose = ["--as", "archivist", "disposal", "propose", "--basis", "due", "--item", &film.item];
