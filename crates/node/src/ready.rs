@@ -15,11 +15,17 @@ struct State {
     waits_for: Option<String>,
     /// The cluster's refusal of this node's request to join.
     turned_away: Option<String>,
+    /// What this node claims of another node. Unlike a refusal it does not keep the node from calling its peers.
+    conflict: Option<String>,
 }
 
 impl Default for Ready {
     fn default() -> Self {
-        Self(Mutex::new(State { waits_for: Some(msg!("node-starting").render_frozen_wording()), turned_away: None }))
+        Self(Mutex::new(State {
+            waits_for: Some(msg!("node-starting").render_frozen_wording()),
+            turned_away: None,
+            conflict: None,
+        }))
     }
 }
 
@@ -31,7 +37,14 @@ impl Ready {
 
     /// Sets the refusal of this node's request to join; `None` once it has joined.
     pub(crate) fn set_join_refusal(&self, said: Option<String>) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).turned_away = said;
+        let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        state.turned_away = said;
+        state.conflict = None;
+    }
+
+    /// Sets the cluster's answer that this node's number, disk or key belongs to another node.
+    pub(crate) fn set_join_conflict(&self, said: String) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).conflict = Some(said);
     }
 
     /// Whether the cluster refused to let this node join. No other node answers it then.
@@ -46,7 +59,7 @@ impl Ready {
     /// The probe's HTTP status and body.
     pub(crate) fn probe_response(&self) -> (StatusCode, String) {
         let state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        match (&state.waits_for, &state.turned_away) {
+        match (&state.waits_for, state.conflict.as_ref().or(state.turned_away.as_ref())) {
             (None, _) => (StatusCode::OK, "ready\n".to_owned()),
             (Some(_), Some(said)) => (StatusCode::SERVICE_UNAVAILABLE, format!("{said}\n")),
             (Some(what), None) => (StatusCode::SERVICE_UNAVAILABLE, format!("{what}\n")),

@@ -96,6 +96,7 @@ impl Joining {
             }
             Answer::Conflict(said) => {
                 tracing::warn!(node_id = %node.id, error = said, "the cluster does not take this node's registration");
+                node.ready.set_join_conflict(said);
                 tokio::time::sleep(AFTER_CONFLICT).await;
             }
             Answer::Silence => {}
@@ -109,7 +110,7 @@ enum Answer {
     TakenIn,
     /// The reason and the remedy.
     Refused(String),
-    /// A disk or key of this node belongs to another node.
+    /// The number, a disk or a key of this node belongs to another node.
     Conflict(String),
     Silence,
 }

@@ -151,7 +151,7 @@ impl Town {
 }
 
 fn machine_with_number(number: u8) -> Machine {
-    let name = ["n1", "n2", "n3", "n4", "n5", "n6", "n7"][usize::from(number) - 1];
+    let name = ["n1", "n2", "n3", "n4", "n5", "n6", "n7", "n8"][usize::from(number) - 1];
     let own = IpAddr::from(Ipv4Addr::new(127, 0, 1, number));
     let has_ipv6 = TcpListener::bind((Ipv6Addr::LOCALHOST, 0)).is_ok();
     // One is reached by a name, one by IPv6 where this machine has it.
@@ -172,8 +172,8 @@ fn wait_for_successful_join(machine: &str, child: Child) {
 #[test]
 fn six_machines_become_a_cluster_and_a_seventh_joins_when_two_people_say_so() {
     let town =
-        Town { folder: tempfile::tempdir().expect("a folder"), machines: (1..=7).map(machine_with_number).collect() };
-    let [first @ .., seventh] = &town.machines[..] else { panic!("seven machines") };
+        Town { folder: tempfile::tempdir().expect("a folder"), machines: (1..=8).map(machine_with_number).collect() };
+    let [first @ .., seventh, eighth] = &town.machines[..] else { panic!("eight machines") };
 
     let requests: Vec<_> =
         first.iter().zip(["d1", "d2", "d3", "d1", "d2", "d3"]).map(|(m, d)| town.prepare_node_request(m, d)).collect();
@@ -185,6 +185,7 @@ fn six_machines_become_a_cluster_and_a_seventh_joins_when_two_people_say_so() {
     a_receipt_is_not_marked_as_trial(&town, &found);
     console::set_up_and_check_console(&town, &found);
     the_seventh_joins(&town, seventh, &found);
+    a_machine_with_the_number_of_another_says_so(&town, eighth, &found);
 }
 
 /// Founds the cluster, and answers the folder that it is in.
@@ -359,4 +360,24 @@ fn the_seventh_joins(town: &Town, machine: &Machine, found: &Path) {
     assert_eq!(of("n7"), of("n1"));
     let told = town.run_expecting_failure("n1", &["node", "take-keys", &keys, "--home", &voter]);
     assert!(told.contains("is for the machine at"), "{told}");
+}
+
+fn a_machine_with_the_number_of_another_says_so(town: &Town, machine: &Machine, found: &Path) {
+    let request = town.prepare_node_request(machine, "d2");
+    let for_ops = town.copy_file_to_machine(Path::new(&request), "chen");
+    let proposed = town.run_for_json("chen", &["cluster", "admit", &for_ops]);
+    town.run_for_json("wang", &["cluster", "admission", "approve", &proposed["proposal"].to_string()]);
+    let from = found.display().to_string();
+    let write = ["cluster", "admission", "write", &request, "--node", "n7", "--from", &from, "--to", "wrong.admission"];
+    let compared = proposed["fingerprint"].as_str().expect("digits");
+    town.run_for_json(
+        "founder",
+        &[&write[..], &["--passphrase-file", "passphrase", "--fingerprint", compared]].concat(),
+    );
+
+    let admission = town.copy_file_to_machine(&town.path("founder/wrong.admission"), "n8");
+    let mut joining = town.spawn_node_join("n8", &admission);
+    wait_for("the cause", || town.fetch_readiness_response(machine).contains("node id n7 was used before"));
+    joining.kill().expect("ends");
+    joining.wait().expect("has ended");
 }
