@@ -31,6 +31,7 @@ use tonic::{Request, Response, Status};
 
 use crate::broken;
 use crate::context::Context;
+use crate::ended_sessions::EndedSessions;
 use crate::error::ClientError;
 use crate::gateways::Gateways;
 use crate::idempotency::new_idempotency_key;
@@ -147,6 +148,7 @@ struct Inner {
     /// Whether the last successful answer offered `IngestOriginals`.
     takes_batches: AtomicBool,
     handshakes: Handshakes,
+    ended_sessions: EndedSessions,
     channels: Channels,
     /// Connections of their own for the streams of uploads: small calls do not wait behind footage.
     upload_channels: Channels,
@@ -181,6 +183,7 @@ impl Client {
                 gateways: Mutex::new(gateways),
                 takes_batches: AtomicBool::new(false),
                 handshakes: Handshakes::default(),
+                ended_sessions: EndedSessions::default(),
                 channels: Channels::new(Arc::clone(&tls), settings.tuning.with_room_for_unread_streams()),
                 upload_channels: Channels::new(tls, settings.tuning),
                 certificate,
@@ -196,6 +199,10 @@ impl Client {
             client.endpoint_at(index)?;
         }
         Ok(client)
+    }
+
+    pub(crate) fn ended_sessions(&self) -> &EndedSessions {
+        &self.inner.ended_sessions
     }
 
     /// The cluster as the context names it.

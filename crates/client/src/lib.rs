@@ -20,6 +20,7 @@ mod decision;
 mod described;
 mod disposal;
 mod effect;
+mod ended_sessions;
 mod gateways;
 mod idempotency;
 mod inspection;

@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
-use strongroom_proto::access::{ReadRequest, ReadResponse};
+use strongroom_proto::access::{EndSessionRequest, ReadRequest, ReadResponse};
 use strongroom_proto::rpc;
 use strongroom_types::{ItemId, SessionId, msg};
 use tonic::{Status, Streaming};
@@ -37,6 +37,17 @@ impl Client {
     pub fn range_reader(&self, session: SessionId, item: ItemId, range: Range<u64>) -> RangeReader {
         RangeReader { client: self.clone(), session, item, left: range, stream: None }
     }
+
+    /// Ends a session of which ranges may still be read. Their readers stop first, and go on if the session does not end.
+    pub async fn stop_readers_and_end_session(&self, session: SessionId, complete: bool) -> Result<(), ClientError> {
+        self.ended_sessions().add(session);
+        let ending = EndSessionRequest { session_id: session.into(), complete, ..Default::default() };
+        let ended = Box::pin(self.ask(ending)).await;
+        if ended.is_err() {
+            self.ended_sessions().remove(session);
+        }
+        ended.map(drop)
+    }
 }
 
 impl RangeReader {
@@ -46,6 +57,10 @@ impl RangeReader {
         let mut is_reassured = false;
         let mut has_failed = false;
         while !self.left.is_empty() {
+            if let Err(refusal) = self.client.ended_sessions().refuse_if_ended(self.session) {
+                self.stream = None;
+                return Err(refusal.into());
+            }
             let (endpoint, mut stream) = match self.stream.take() {
                 Some(open) => open,
                 None => {

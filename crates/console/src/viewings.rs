@@ -16,7 +16,7 @@ use futures::future::join_all;
 use strongroom_client::{Client, ClientError};
 use strongroom_film::ffmpeg::{DerivedFile, viewing::ProbedFile};
 use strongroom_film::transcript::Transcript;
-use strongroom_proto::access::{EndSessionRequest, GrantedItem};
+use strongroom_proto::access::GrantedItem;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::convert;
 use strongroom_types::{ErrorKind, ItemId, SessionId, UnixMillis};
@@ -164,11 +164,10 @@ impl Viewings {
 
     /// While the cluster does not answer, the session stays and is tried again.
     pub(crate) async fn end_session(&self, viewing: Arc<Viewing>) {
-        let session_id = viewing.session.into();
         let complete = viewing.purpose == Purpose::View;
-        match viewing.client.ask(EndSessionRequest { session_id, complete, ..Default::default() }).await {
+        match viewing.client.stop_readers_and_end_session(viewing.session, complete).await {
             Err(error) if error.refusal().is_none_or(|refusal| refusal.reason.kind() == ErrorKind::TryAgain) => {}
-            Ok(_) | Err(_) => self.forget_session(viewing.session),
+            Ok(()) | Err(_) => self.forget_session(viewing.session),
         }
     }
 

@@ -32,7 +32,6 @@ use http::StatusCode;
 use maud::{Markup, html};
 use strongroom_client::Failure;
 use strongroom_film::ffmpeg::viewing::ProbedFile;
-use strongroom_proto::access::EndSessionRequest;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_types::DeviceId;
 
@@ -248,8 +247,7 @@ async fn end_sitting(v: &PageRequest) -> Answer {
     let sitting = Seat::from_request(v)?.sitting;
     for viewing in seat::views_of_sitting(v, &sitting) {
         // The client draws the keys, because a second try has fewer views to end.
-        let ending = EndSessionRequest { session_id: viewing.session.into(), complete: true, ..Default::default() };
-        Box::pin(v.client.ask(ending)).await?;
+        v.client.stop_readers_and_end_session(viewing.session, true).await?;
         v.console.viewings.forget_session(viewing.session);
     }
     v.redirect_with_done_notice(&seat::scope_page_address(&sitting.scope))

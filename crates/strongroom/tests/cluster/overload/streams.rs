@@ -8,8 +8,8 @@ use futures::{StreamExt, stream};
 use strongroom_client::{Client, Context};
 use strongroom_proto::convert;
 use strongroom_proto::ingest::{IngestOriginalRequest, UploadReceived, UploadRequest, upload_response};
-use strongroom_testkit::{Cluster, seeded_random_bytes};
-use strongroom_types::{Reason, limits};
+use strongroom_testkit::{Cluster, seeded_random_bytes, wait_for};
+use strongroom_types::{ItemId, Reason, limits};
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
@@ -55,6 +55,31 @@ async fn paused_reads_hold_up_no_other_read_of_the_same_client() {
     }
     let log = std::fs::read_to_string(cluster.file_path("nodes/n1/node.log")).expect("a log");
     assert!(!log.contains("its client took nothing"), "a read began only when the node had ended others");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_read_that_comes_after_its_own_client_ended_the_view_leaves_no_refusal_in_the_ledger() {
+    let (cluster, _shim) = start_cluster_with_shim();
+    let (_, item, id) = ingest_original(&cluster, 1000);
+    let item = item.parse().expect("an id");
+    let session = begin_view(&connect(&cluster, "legal", 0), &id).await;
+    let session = convert::parse_fixed_bytes("session", &session).expect("an id");
+    let context = Context::load(&cluster.file_path("context.toml")).expect("reads");
+    let [ending, other] = [(); 2].map(|()| Client::connect(&context, Some("legal")).expect("a client"));
+    let mut late = ending.range_reader(session, item, 0..1000);
+    ending.stop_readers_and_end_session(session, true).await.expect("ends");
+    assert!(late.next().await.is_err_and(|error| error.is_refused_for(Reason::GrantEnded)));
+
+    // Refusals are recorded in order, so this one comes after any of the first client.
+    let mut stranger = other.range_reader(session, ItemId::new([7; 16]), 0..1);
+    assert!(stranger.next().await.is_err());
+    let refused = || {
+        let records = cluster.run_for_json(&["--as", "auditor", "ledger", "records"]);
+        let records = records.as_array().expect("records").iter();
+        records.filter(|record| record["act"] == "session.read" && record["result"] != "ok").count()
+    };
+    wait_for("the record of the other client's read", || refused() > 0);
+    assert_eq!(refused(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
