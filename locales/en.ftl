@@ -1967,6 +1967,7 @@ raft-entry-outcome-missing = an entry was applied without an outcome
 node-stopped-during-command = the node stopped while the command was under way
 node-shutting-down = the node is shutting down
 read-no-leader-timeout = no leader answered within { $milliseconds } ms: { $detail }
+replica-has-other-history = this node has applied other entries than the leader { $leader } has, as after a restore that it missed
 replica-catch-up-timeout = this node stands at entry { $applied } and did not reach { $wanted } in time
 read-queue-full = too many reads are waiting
 read-quorum-timeout = a majority did not confirm in time

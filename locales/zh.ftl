@@ -1946,6 +1946,7 @@ raft-entry-outcome-missing = 条目已应用，但没有结果
 node-stopped-during-command = 办理过程中节点停止
 node-shutting-down = 节点正在停止
 read-no-leader-timeout = { $milliseconds } 毫秒内没有主节点应答：{ $detail }
+replica-has-other-history = 本节点已应用的日志与主节点 { $leader } 的不同，可能错过了一次重建
 replica-catch-up-timeout = 该节点进度为条目 { $applied }，未能按时达到 { $wanted }
 read-queue-full = 等待读取的请求过多
 read-quorum-timeout = 未能按时得到多数表决节点确认

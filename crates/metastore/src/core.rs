@@ -230,6 +230,7 @@ impl Core {
             }
             Ok(Ok(answer)) => answer.into_inner(),
         };
+        self.refuse_other_history(leader, answer.log_index, answer.term).map_err(AttemptError::Unknown)?;
         let row = encoding::from_bytes::<OpaquesRow>("the outcomes of a batch", &answer.outcomes_cbor);
         let outcomes = row.map_err(|error| AttemptError::Unknown(Message::english_prose(error)))?.items;
         if outcomes.len() == count {
@@ -274,10 +275,23 @@ impl Core {
             .map_err(|error| AttemptError::NotTaken(Message::english_prose(error)))?;
         let mut request = Request::new(ReadIndexRequest {});
         request.set_timeout(deadline.saturating_duration_since(Instant::now()));
-        match timeout_at(deadline, client.read_index(request)).await {
-            Ok(Ok(answer)) => Ok(answer.into_inner().log_index),
-            Ok(Err(status)) => Err(AttemptError::NotTaken(status::to_refusal(&status).message)),
-            Err(_) => Err(AttemptError::NotTaken(msg!("leader-response-timeout", leader))),
+        let answer = match timeout_at(deadline, client.read_index(request)).await {
+            Ok(Ok(answer)) => answer.into_inner(),
+            Ok(Err(status)) => return Err(AttemptError::NotTaken(status::to_refusal(&status).message)),
+            Err(_) => return Err(AttemptError::NotTaken(msg!("leader-response-timeout", leader))),
+        };
+        self.refuse_other_history(leader, answer.log_index, answer.term).map_err(AttemptError::NotTaken)?;
+        Ok(answer.log_index)
+    }
+
+    /// Refuses to wait for the leader's entry if this node has applied another in its place. A node that missed a restore
+    /// has passed the index already, in the history that was given up, and would answer from that.
+    fn refuse_other_history(&self, leader: NodeId, log_index: u64, term: u64) -> Result<(), Message> {
+        match self.state.last_applied() {
+            Some(applied) if applied.index >= log_index && applied.leader_id.term < term => {
+                Err(msg!("replica-has-other-history", leader))
+            }
+            Some(_) | None => Ok(()),
         }
     }
 

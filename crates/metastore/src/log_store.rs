@@ -137,6 +137,14 @@ impl LogStore {
     ) -> Result<Option<LogId>, StoreError> {
         let Tail { purged, committed, .. } = *self.log.lock_tail();
         let committed = committed.max(applied);
+        // Terms never fall along a log. This also finds a conflict with entries that are purged here.
+        let is_too_late = |id: &&LogId| {
+            committed
+                .is_some_and(|committed| id.index <= committed.index && id.leader_id.term > committed.leader_id.term)
+        };
+        if let Some(other) = said.iter().find(is_too_late) {
+            return Ok(Some(*other));
+        }
         let is_known = |id: &LogId| [purged, committed].into_iter().flatten().any(|known| known.index == id.index);
         let is_inside = |id: &LogId| {
             id.index > purged.map_or(0, |purged| purged.index)

@@ -119,6 +119,7 @@ pub struct MetastoreMetrics {
     pub last_log_index: u64,
     /// Last entry in this node's state.
     pub last_applied: u64,
+    pub last_applied_term: u64,
     /// Last entry in the newest snapshot.
     pub snapshot_index: u64,
     /// Last entry that was purged from the log.
@@ -417,6 +418,7 @@ impl Metastore {
             },
             last_log_index: metrics.last_log_index.unwrap_or(0),
             last_applied: index(&metrics.last_applied),
+            last_applied_term: metrics.last_applied.map_or(0, |id| id.leader_id.term),
             snapshot_index: index(&metrics.snapshot),
             purged_index: index(&metrics.purged),
             members: Members::from(metrics.membership_config.membership()),

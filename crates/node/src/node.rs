@@ -262,8 +262,10 @@ impl Node {
         // Other nodes remember a voter by its readings, so a voter that may have lost its state sends none.
         let votes =
             self.history.is_raft_state_known_intact() && self.directory.node(self.id).is_some_and(|node| node.voter);
+        let raft = self.metastore.metrics();
         PingResponse {
-            applied_index: self.metastore.metrics().last_applied,
+            applied_index: raft.last_applied,
+            applied_term: raft.last_applied_term,
             reading_cbor: if votes { self.signed_clock_reading() } else { Bytes::new() },
             state_digest: digest.map_or_else(Bytes::new, |digest| Bytes::copy_from_slice(&digest)),
             digest_index,

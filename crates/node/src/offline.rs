@@ -400,7 +400,7 @@ fn choose_voters(
     let follows = |survey: &&Survey| {
         let end = survey.metadata.map(|held| held.end);
         // One that has missed a restore may hold entries of the history that was lost.
-        end.is_some_and(|end| end.index >= newest.purged && !is_term_gap_from_restore(end.term, newest.end.term))
+        end.is_some_and(|end| end.index >= newest.purged && !rules::is_term_gap_from_restore(end.term, newest.end.term))
     };
     let mut able: Vec<&NodeRow> = surveys.iter().filter(follows).filter_map(|survey| row(survey.node)).collect();
     if !wanted.is_empty() {
@@ -505,20 +505,15 @@ pub fn compare_with_plan(config: &Config, plan: &RestorePlan) -> anyhow::Result<
     }
     let planned = LogEnd { term: plan.term, index: plan.index };
     let voted = voters?.contains(&config.node);
-    if is_term_gap_from_restore(end.term, plan.term) {
+    if rules::is_term_gap_from_restore(end.term, plan.term) {
         let covers = |taken: &RestorePlan| {
             let kept = end <= LogEnd { term: taken.term, index: taken.index };
-            taken.key == plan.key || kept && !is_term_gap_from_restore(taken.next_term, plan.term)
+            taken.key == plan.key || kept && !rules::is_term_gap_from_restore(taken.next_term, plan.term)
         };
         let is_checked = home::read_restore_order(config)?.is_some_and(|taken| covers(&taken.plan));
         return Ok(PlanComparison::MissedRestore { voted, is_checked });
     }
     Ok(if end > planned { PlanComparison::Ahead } else { PlanComparison::Behind { voted } })
-}
-
-/// Only a restore leaves so many terms out. Voters that are cut off would need days to count through them.
-const fn is_term_gap_from_restore(earlier_term: u64, later_term: u64) -> bool {
-    later_term.saturating_sub(earlier_term) >= rules::TERMS_LEFT_OUT / 2
 }
 
 /// The disks of a node that cannot follow a plan: they trust voters that were appointed after the plan's state, or have

@@ -19,6 +19,13 @@ use crate::{
 
 /// Voters that are cut off count about a term a second: this is twelve days of it.
 pub const TERMS_LEFT_OUT: u64 = 1 << 20;
+
+/// Only a restore leaves so many terms out. Voters that are cut off would need days to count through them.
+#[must_use]
+pub const fn is_term_gap_from_restore(earlier_term: u64, later_term: u64) -> bool {
+    later_term.saturating_sub(earlier_term) >= TERMS_LEFT_OUT / 2
+}
+
 /// So many people sign at least.
 const SIGNERS_LEAST: usize = 2;
 /// Whom somebody registered, or gave another key, signs only after this long: else one security officer could draw up the second

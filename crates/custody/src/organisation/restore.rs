@@ -33,7 +33,8 @@ use crate::{
 };
 
 pub use strongroom_record::restore::{
-    RestoreOrder, RestorePlan, TERMS_LEFT_OUT, UnverifiedRecord, possible_signers, read_restore_order,
+    RestoreOrder, RestorePlan, TERMS_LEFT_OUT, UnverifiedRecord, is_term_gap_from_restore, possible_signers,
+    read_restore_order,
 };
 
 /// Nodes that voted before the cluster began anew and do not any more, with the record of it. They get nothing until they begin

@@ -215,15 +215,18 @@ impl Metastore {
             let admitted = self.core().state.check_peer_command(from, &command.0);
             admitted.map_err(|why| HandleError::NotAdmitted { from, why })?;
         }
+        let term = self.core().current_vote().leader_id.term;
         let done = self.inner.proposer.propose_peer_batch(commands).await?;
         let outcomes_cbor = encoding::to_bytes(&OpaquesRow { items: done.outcomes }).into();
-        Ok(ProposeResponse { outcomes_cbor, log_index: done.log_index })
+        Ok(ProposeResponse { outcomes_cbor, log_index: done.log_index, term })
     }
 
     /// `ReadIndex`: answers if this node is the leader; never forwards the request.
     pub async fn handle_read_index(&self, _: ReadIndexRequest) -> Result<ReadIndexResponse, HandleError> {
+        // The term is read first, so that an election meanwhile cannot make it later than the entry's.
+        let term = self.core().current_vote().leader_id.term;
         let log_index = self.inner.reader_for_peers.read_index().await?;
-        Ok(ReadIndexResponse { log_index })
+        Ok(ReadIndexResponse { log_index, term })
     }
 
     /// Turns a failed validation into the caller's error. Senders retry several times a second, so it is logged once a

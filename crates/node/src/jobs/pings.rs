@@ -8,6 +8,7 @@ mod turns;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use futures::future::join_all;
+use strongroom_custody::organisation::restore::is_term_gap_from_restore;
 use strongroom_proto::peer::{PingRequest, PingResponse, meta_service_client::MetaServiceClient};
 use strongroom_topology::{NodeRow, NodeState};
 use strongroom_types::NodeId;
@@ -115,10 +116,12 @@ async fn ping_and_record_health(node: &Node, other: &NodeRow) -> bool {
         Err(_) if line.has_transferred_since(asked_at + deadline / 2) => return false,
         Err(_) => (None, true),
     };
-    // A voter that a restore set aside may still accept this node as a voter of the old group, so it must be told of
-    // the restore.
+    // A node that missed a restore may still accept this node as a voter of the old group, so it must be told of the
+    // restore.
     let answers = answer.is_some();
-    let has_to_hear = answers && node.directory.is_stale_voter_after_restore(other.id);
+    let applied_term = answer.as_ref().map_or(0, |answer| answer.applied_term);
+    let is_before_restore = applied_term > 0 && is_term_gap_from_restore(applied_term, node.metastore.metrics().term);
+    let has_to_hear = is_before_restore || (answers && node.directory.is_stale_voter_after_restore(other.id));
     update_peer_health_for_placement(node, other, answer);
     if !follows || has_to_hear {
         introduce_as_voter(node, client, other.id).await;

@@ -215,7 +215,8 @@ impl Meta {
     }
 
     /// Handles the news of restores that this node did not know of. A former voter that the last one left out aborts:
-    /// with another such voter it could form a quorum of the old group.
+    /// with another such voter it could form a quorum of the old group. So does a node that has applied entries which a
+    /// restore gave up: it can never follow again.
     fn abort_or_refuse_on_missed_restore(&self, plans: &[&RestorePlan]) -> Result<(), Refusal> {
         let Some(plan) = plans.last() else { return Ok(()) };
         let node = &self.node;
@@ -233,8 +234,15 @@ impl Meta {
             );
         }
         let metrics = node.metastore.metrics();
+        let what = msg!("restore-node-has-extra-entries", node = node.id);
+        let has_applied_more = |plan: &&RestorePlan| {
+            metrics.last_applied > plan.index
+                && restore::is_term_gap_from_restore(metrics.last_applied_term, plan.next_term)
+        };
+        if plans.iter().any(has_applied_more) {
+            abort_process(&format!("{}: {}", what.render_english(), remedy.render_english()));
+        }
         if plans.iter().any(|plan| metrics.last_log_index > plan.index && metrics.term < plan.next_term) {
-            let what = msg!("restore-node-has-extra-entries", node = node.id);
             return Err(Refusal::new(Reason::WrongState, Rule::C3, what, remedy));
         }
         Ok(())

@@ -294,6 +294,35 @@ fn c3_a_node_that_has_missed_two_restores_and_holds_more_than_the_first_is_set_a
 }
 
 #[test]
+fn c3_a_node_that_is_started_without_the_restore_order_answers_nothing_from_the_lost_history() {
+    let cluster = Cluster::start_new(BINARY, Shape { nodes: 4, scheme: "2+1", ..Shape::default() });
+    let machines = Machines::set_up(&cluster);
+    machines.run_expecting_success("desk", "strongroom backup write \"$STICK/backup\"");
+    // The lost log must be longer than the restored one gets, or a read would only time out.
+    let mut lost = Value::Null;
+    for seed in 0..40 {
+        lost = cluster.ingest_bytes(&format!("lost-{seed}"), &seeded_random_bytes(100, seed)).1;
+    }
+    let through = cluster.write_context_for_nodes(&["n4"]);
+    let show = ["item", "show", lost["item"].as_str().expect("an id")];
+    wait_for("n4 to have it", || cluster.run_with_context(&through, &show).status.success());
+    cluster.run_dev_verb_on_nodes("kill", &["n4"]);
+    crate::losses::disasters::wipe_and_restore_backup_on(&cluster, &machines, &["n1", "n2", "n3"]);
+
+    machines.run_shell("n4", "systemctl start strongroom");
+    let shown = cluster.run_with_context(&through, &show);
+    assert!(!shown.status.success(), "{}", lossy_utf8(&shown.stdout));
+    let log = || fs::read_to_string(cluster.file_path("nodes/n4/node.log")).expect("a log");
+    wait_for("its end", || log().contains("n4 holds entries that the restored cluster does not have: keep its"));
+
+    let take_order = "strongroom node restore \"$STICK/restore.order\" --set-aside; systemctl start strongroom";
+    machines.run_expecting_success("n4", take_order);
+    wait_for_disks_after_restore(&cluster);
+    let shown = cluster.run_with_context(&through, &show);
+    assert!(lossy_utf8(&shown.stderr).contains("NOT_FOUND"), "{shown:?}");
+}
+
+#[test]
 fn c3_all_voters_are_gone() {
     let shape = Shape { nodes: 7, scheme: "2+3", ..Shape::default() };
     let cluster = Cluster::start_new(BINARY, shape);
