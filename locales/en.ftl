@@ -2754,6 +2754,7 @@ verify-derived-item-sealed = { $path }  derived, NOT an original; sealed { $time
 verify-original-sealed = { $path }  original, sealed { $time }
 verify-item-as-sealed = name, device and start as sealed: { $name }  { $device }  { $start }
 ingest-progress = { $done } / { $count } files, { $sent } / { $size }
+inspection-items-gone-without-result = of those, disposed of or removed before they were inspected: { $count }
 inspection-items-without-result = { $count } items have no result yet
 hint-write-name-and-unit = say what and where: NAME=UNIT
 hint-write-name-and-number = write NAME:NUMBER

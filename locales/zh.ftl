@@ -2730,6 +2730,7 @@ verify-derived-item-sealed = { $path }  派生资料，非原件，入库于 { $
 verify-original-sealed = { $path }  原件，入库于 { $time }
 verify-item-as-sealed = 入库时的文件名、设备、摄录开始时间： { $name }  { $device }  { $start }
 ingest-progress = { $done } / { $count } 个文件, { $sent } / { $size }
+inspection-items-gone-without-result = 其中 { $count } 件未经检查即已销毁或移出
 inspection-items-without-result = { $count } 件尚无结果
 hint-write-name-and-unit = 请写明对象和去向：名称=单位
 hint-write-name-and-number = 请写“姓名:执法证号”

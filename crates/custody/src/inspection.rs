@@ -252,6 +252,17 @@ impl InspectionSheet {
     pub fn missing_result_count(&self) -> usize {
         self.lines.iter().filter(|(_, entries)| entries.is_empty()).count()
     }
+
+    /// Those of them that can still get one. A drawn item waits for its result only for a time, and may be erased then.
+    pub fn inspectable_count(&self, rows: &(impl Rows + ?Sized)) -> Result<usize, RowError> {
+        let mut count = 0;
+        for (id, entries) in &self.lines {
+            if entries.is_empty() && item::ITEMS.read(rows, id)?.is_some() {
+                count += 1;
+            }
+        }
+        Ok(count)
+    }
 }
 
 /// The subject of an inspection. A draw has items once it is drawn.

@@ -196,7 +196,7 @@ async fn show_sheet(globals: &Globals, client: &Client, name: &str, sheet: &Show
         heads.collect::<Vec<_>>().join(&output.lang.render(&msg!("label-inspection-result-separator")))
     };
     let mut rows = Vec::new();
-    for SheetLine { item_id, entries } in &sheet.lines {
+    for SheetLine { item_id, entries, .. } in &sheet.lines {
         let row = |found, entry| SheetRow { item: item_id.clone(), found, entry };
         if entries.is_empty() {
             rows.push(row(output.lang.render(&msg!("label-inspection-result-pending")), ResultEntry::default()));
@@ -226,6 +226,9 @@ async fn show_sheet(globals: &Globals, client: &Client, name: &str, sheet: &Show
             0 => msg!("inspection-results-complete"),
             count => msg!("inspection-items-without-result", count),
         });
+        if let count @ 1.. = sheet.lines.iter().filter(|line| line.gone && line.entries.is_empty()).count() {
+            page.write_message(msg!("inspection-items-gone-without-result", count));
+        }
     })
 }
 

@@ -125,12 +125,22 @@ async fn show_inspection_sheet(v: &PageRequest) -> Answer {
     lines.sort_by_key(|((_, item), _)| (item.size_bytes == 0, item.recorded_start_unix_ms));
     let rows = lines.into_iter().map(|((line, item), way)| sheet_line_cells(v, &sheet, line, item, way));
     let table = table_with_translated_heads(v, "inspection-item-heads").with_rows(rows);
-    page.with_html_beside_title(match sheet.missing_count {
-        0 => parts::tag_html(Tone::Green, v.translate("inspection-all-inspected")),
-        count => parts::tag_html(Tone::Amber, t!(v, "inspection-count-to-inspect", count)),
-    })
+    page.with_html_beside_title(progress_tags_html(v, &sheet))
     .with_actions(parts::print_button(v))
     .into_answer(html! { .box { (facts.with_fact(v.translate("inspection-inspector"), &sheet.inspector)) } .box { (table.into_html("")) } })
+}
+
+/// An item that was erased before its result is neither inspected nor still to be.
+fn progress_tags_html(v: &PageRequest, sheet: &ShowSheetResponse) -> Markup {
+    let without_result = || sheet.lines.iter().filter(|line| line.entries.is_empty());
+    let gone_count = without_result().filter(|line| line.gone).count();
+    let left_count = without_result().count() - gone_count;
+    html! {
+        @if left_count > 0 { (parts::tag_html(Tone::Amber, t!(v, "inspection-count-to-inspect", count = left_count))) }
+        @else if gone_count > 0 { (parts::tag_html(Tone::Green, v.translate("inspection-rest-inspected"))) }
+        @else { (parts::tag_html(Tone::Green, v.translate("inspection-all-inspected"))) }
+        @if gone_count > 0 { (parts::tag_html(Tone::Plain, t!(v, "inspection-count-gone", count = gone_count))) }
+    }
 }
 
 /// People know a targeted inspection by its complaint, and a draw by its number.
@@ -157,6 +167,9 @@ fn sheet_line_cells(
     let enter = format!("{}/result?item={id}", inspection_page_address(v));
     let play = player::watch(v, &Scope::Inspection(v.param_line("id")), &line.item_id, v.translate("ui-play"));
     let Some((last, earlier)) = line.entries.split_last() else {
+        if line.gone {
+            return cells![name, parts::tag_html(Tone::Plain, v.translate("inspection-gone-uninspected")), "", ""];
+        }
         let buttons = html! { .buttons {
             @if way.is_allowed_without_request() { (play) }
             @else { (parts::secondary_button(v, &format!("/view/{id}"), v.translate("ui-view"))) }

@@ -265,7 +265,7 @@ pub(super) fn add_inspection_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     while let Some((seq, of, at, text)) = own.pop()
         && desk.may_continue_else_mark_cut()
     {
-        let items = inspection::build_sheet(desk.rows, of)?.missing_result_count() as u64;
+        let items = inspection::build_sheet(desk.rows, of)?.inspectable_count(desk.rows)? as u64;
         if items > 0 {
             let entry = Entry::new(Kind::EnterResults, &format_inspection_id(of)).with_initiator(&desk.who.id, at, seq);
             desk.add_entry(Entry { text, items, ..entry }, Act::InspectionResult);

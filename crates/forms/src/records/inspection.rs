@@ -26,7 +26,10 @@ pub(crate) async fn fetch_form_facts(reader: &mut Reader<'_>, id: &str) -> Resul
         if first_filled(&row, &["recorder"]).is_empty() && !first_filled(&row, &["officers"]).is_empty() {
             row.insert(format!("{OR}recorder"), format!("未登记（在场：{}）", row["officers"]));
         }
-        let unseen = || values! { problem: "尚未检查", rectification: "—" };
+        let unseen = || match line.gone {
+            true => values! { results: "未经检查即已销毁或移出", problem: "—", rectification: "—" },
+            false => values! { problem: "尚未检查", rectification: "—" },
+        };
         row.extend(line.entries.last().map_or_else(unseen, |entry| result_values(entry, &sheet.heads)));
         row.insert("object".to_owned(), object);
         set_printed_text(&mut row, "object", printed);

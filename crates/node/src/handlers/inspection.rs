@@ -207,6 +207,7 @@ fn show_result_sheet(look: &ReadContext<'_>, asked: ShowSheetRequest) -> Result<
         let line = SheetLine {
             item_id: (*item).into(),
             entries: entries.iter().map(|row| result_entry_to_wire(row, now)).collect(),
+            gone: item::ITEMS.read(rows, item)?.is_none(),
         };
         bytes += prost::Message::encoded_len(&line);
         lines.push(line);

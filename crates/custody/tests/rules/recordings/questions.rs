@@ -150,6 +150,19 @@ fn a_complaint_keeps_until_its_result_and_a_spot_check_for_ninety_days() {
 }
 
 #[test]
+fn a_drawn_film_that_is_disposed_of_without_a_result_is_no_longer_a_task() {
+    let (mut cluster, draw, drawn) = inspections::cluster_with_completed_draw();
+    let to_inspect = |cluster: &Cluster| {
+        let entries = inboxes::inbox_of(cluster, draw.inspector.as_str()).entries;
+        entries.iter().filter(|entry| entry.kind == Kind::EnterResults).map(|entry| entry.items).sum::<u64>()
+    };
+    cluster.pass_time_and_tick(400 * DAY);
+    let before = to_inspect(&cluster);
+    dispose(&mut cluster, &[number(drawn[0])]);
+    assert_eq!([before, to_inspect(&cluster)], [drawn.len() as u64, drawn.len() as u64 - 1]);
+}
+
+#[test]
 fn the_word_complaint_keeps_a_film_until_the_head_has_answered() {
     let mut cluster = draws::three_agency_cluster();
     apply_all_as_station(&mut cluster, [seal_file_command(20, 20, 1000, |about| about.unit = parse_id("Q"))]);
