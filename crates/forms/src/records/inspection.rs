@@ -66,5 +66,10 @@ fn result_values(entry: &ResultEntry, heads: &[InspectionHead]) -> FieldValues {
         report_period: entry.report_period,
     };
     set_printed_text(&mut cells, "rectification", rectification(format_period_end));
+    // Only a correction has a reason. The paper's date is that of the first result.
+    if !entry.reason.is_empty() {
+        let corrected = format!("{}\n（{:.10} 更正：{}）", cells["results"], time(entry.at_unix_ms), entry.reason);
+        set_printed_text(&mut cells, "results", corrected);
+    }
     cells
 }
