@@ -337,6 +337,7 @@ activity-disown-reason-help = What you know, such as who borrowed the camera
 activity-count = { $count }
 activity-marked-as-important = marked as important
 activity-confirm-and-label = Confirm and label
+activity-confirm-as-own-visit = This is another visit
 activity-attach-and-label = Attach and label
 activity-they-go-to = They go to:{ " " }
 activity-opened-with-other-facts = This activity is already registered, with other facts than you have just typed. Your changes were not saved. Open the activity above and correct it there, and then send this form again.

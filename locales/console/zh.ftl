@@ -337,6 +337,7 @@ activity-disown-reason-help = 情况说明（如借给了谁）
 activity-count = { $count } 段
 activity-marked-as-important = 重点文件
 activity-confirm-and-label = 确认并标注
+activity-confirm-as-own-visit = 是另一次执法
 activity-attach-and-label = 归入并标注
 activity-they-go-to = 归入：
 activity-opened-with-other-facts = 这次执法活动已经登记，内容与您刚才填写的不同，您的更改没有保存。请先打开上方的执法活动加以更正，再回来提交。

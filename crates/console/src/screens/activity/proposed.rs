@@ -56,6 +56,11 @@ fn confirm_form_address(v: &PageRequest, visit: &ProposedVisit, part: &[usize]) 
     url::with_query("/activities/confirm", &query)
 }
 
+/// The same form, for an activity of their own in place of the one that is proposed.
+fn own_visit_form_address(v: &PageRequest, visit: &ProposedVisit, part: &[usize]) -> String {
+    confirm_form_address(v, &ProposedVisit { activity_id: String::new(), ..visit.clone() }, part)
+}
+
 /// No activity says yet by how much the camera's clock was off, but the proposal does.
 fn cache_corrected_starts(v: &PageRequest, visits: &[ProposedVisit], items: &[Item]) {
     for (id, start) in visits.iter().flat_map(|visit| visit.item_ids.iter().zip(&visit.item_starts_unix_ms)) {
@@ -77,7 +82,7 @@ fn recordings_table(v: &PageRequest, visits: &[ProposedVisit], items: &[Item]) -
         let apart = visit.and_then(|visit| match at {
             0 => (visit.activity_id == v.param("activity")).then(|| {
                 let all: Vec<_> = items.iter().filter_map(index_of).collect();
-                confirm_form_address(v, &ProposedVisit { activity_id: String::new(), ..visit.clone() }, &all)
+                own_visit_form_address(v, visit, &all)
             }),
             _ => Some(confirm_form_address(v, visit, &before)),
         });
@@ -126,7 +131,11 @@ fn visit_row(v: &PageRequest, visit: &ProposedVisit) -> Vec<Markup> {
         time::format_recording_length(v, start, visit.end_unix_ms, ""),
         html! { (two_line_cell_html(count, v.join_words(visit.device_ids.clone()))) (parts::card::first_few_cards_html(v, &visit.item_ids)) },
         link_by_id(v, "activity", &visit.activity_id),
-        parts::main_button(v, &confirm_form_address(v, visit, &items), words),
+        html! { .buttons {
+            (parts::main_button(v, &confirm_form_address(v, visit, &items), words))
+            // The next visit of the day is often close enough to be proposed for the one before.
+            @if !is_new { (parts::secondary_button(v, &own_visit_form_address(v, visit, &items), v.translate("activity-confirm-as-own-visit"))) }
+        } },
     ]
 }
 
