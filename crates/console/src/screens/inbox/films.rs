@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use futures::future::join_all;
 use strongroom_profile::{act::Act, inbox::Kind};
-use strongroom_proto::activity::{ListNoticesRequest, Notice};
+use strongroom_proto::activity::{ListNoticesRequest, Notice, ShowActivityRequest};
 use strongroom_proto::disposal::ShowDisposalRequest;
 use strongroom_proto::inbox::InboxEntry;
 use strongroom_proto::request::ShowRequestRequest;
@@ -12,24 +12,25 @@ use strongroom_types::ItemId;
 use crate::page_request::PageRequest;
 use crate::parts::card;
 
-/// So many requests and disposals are looked into. Each takes a call.
+/// So many requests, disposals and activities are looked into. Each takes a call.
 const MATTERS_MAX: usize = 12;
 const OF_REQUEST: [Kind; 5] =
     [Kind::ApproveRequest, Kind::AttestPaper, Kind::ConfirmOral, Kind::CarryOut, Kind::NoteEndedRequest];
 const OF_DISPOSAL: [Kind; 2] = [Kind::ApproveDisposal, Kind::ExecuteDisposal];
+const OF_ACTIVITY: [Kind; 3] = [Kind::LabelActivity, Kind::ExplainGaps, Kind::ConfirmDelay];
 
 /// The items of each entry, ready for [`card::first_few_cards_html`]. Where a call fails, the row goes without cards.
 pub(super) async fn prefetch_item_ids_per_entry(v: &PageRequest, entries: &[InboxEntry]) -> Vec<Vec<Bytes>> {
     let notices = fetch_unseen_notices(v, entries).await;
     let mut all: Vec<_> =
         entries.iter().map(|entry| Vec::from_iter(item_id_of_entry_or_its_notice(entry, &notices))).collect();
-    let matters = entries
-        .iter()
-        .enumerate()
-        .filter(|(_, entry)| is_of_kind(entry, &OF_REQUEST) || is_of_kind(entry, &OF_DISPOSAL));
+    let matters = entries.iter().enumerate().filter(|(index, entry)| {
+        let is_of_activity = all[*index].is_empty() && activity_id_of_entry(entry, &notices).is_some();
+        is_of_kind(entry, &OF_REQUEST) || is_of_kind(entry, &OF_DISPOSAL) || is_of_activity
+    });
     let (indexes, calls): (Vec<_>, Vec<_>) = matters
         .take(MATTERS_MAX)
-        .map(|(index, entry)| (index, Box::pin(fetch_request_or_batch_items(v, entry))))
+        .map(|(index, entry)| (index, Box::pin(fetch_items_of_matter(v, entry, &notices))))
         .unzip();
     for (index, ids) in indexes.into_iter().zip(join_all(calls).await) {
         all[index] = ids.unwrap_or_default();
@@ -67,13 +68,28 @@ async fn fetch_unseen_notices(v: &PageRequest, entries: &[InboxEntry]) -> Vec<No
     listed.map(|listed| listed.notices).unwrap_or_default()
 }
 
-async fn fetch_request_or_batch_items(v: &PageRequest, entry: &InboxEntry) -> Option<Vec<Bytes>> {
+fn activity_id_of_entry<'a>(entry: &'a InboxEntry, notices: &'a [Notice]) -> Option<&'a str> {
+    let id = if is_of_kind(entry, &[Kind::ReadNotice]) {
+        &notices.iter().find(|notice| entry.record_seq == Some(notice.record_seq))?.activity_id
+    } else if is_of_kind(entry, &OF_ACTIVITY) {
+        &entry.subject
+    } else {
+        return None;
+    };
+    if id.is_empty() { None } else { Some(id) }
+}
+
+async fn fetch_items_of_matter(v: &PageRequest, entry: &InboxEntry, notices: &[Notice]) -> Option<Vec<Bytes>> {
     let id = entry.subject.clone();
     if is_of_kind(entry, &OF_REQUEST) && v.has_role_for_act(Act::RequestShow) {
         Some(v.call_cluster(ShowRequestRequest { request_id: id }).await.ok()?.request?.item_ids)
     } else if is_of_kind(entry, &OF_DISPOSAL) && v.has_role_for_act(Act::DisposalShow) {
         let items = v.call_cluster(ShowDisposalRequest { disposal_id: id }).await.ok()?.items;
         Some(items.into_iter().map(|one| one.item_id).collect())
+    } else if v.has_role_for_act(Act::ActivityShow) {
+        let activity_id = activity_id_of_entry(entry, notices)?.to_owned();
+        let items = v.call_cluster(ShowActivityRequest { activity_id }).await.ok()?.report?.items;
+        Some(items.into_iter().filter(|one| one.detached_because.is_empty()).map(|one| one.item_id).collect())
     } else {
         None
     }

@@ -72,7 +72,8 @@ pub(super) fn update_progress_from_item(playlist: &Playlist, item: &Item) {
 }
 
 pub(super) fn visit_name(report: &ActivityReport) -> String {
-    report.activity.as_ref().map(|one| format!("{} {}", one.place, one.matter).trim().to_owned()).unwrap_or_default()
+    let words = report.activity.iter().flat_map(|one| [one.party.as_str(), one.place.as_str(), one.matter.as_str()]);
+    words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
 /// All items of a scope. What was looked up on the way is kept in `playlist`.
