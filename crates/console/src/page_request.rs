@@ -132,7 +132,8 @@ impl PageRequest {
 
     /// A share in percent, typed with or without its sign.
     pub(crate) fn parse_percent(&self, name: &str) -> Result<u32, Stop> {
-        self.param(name).trim_end_matches(['%', '％', ' ']).parse().map_err(|_| self.unreadable_field_error(name))
+        let typed: String = self.param(name).chars().map(strongroom_types::text::to_half_width).collect();
+        typed.trim_end_matches(['%', ' ']).parse().map_err(|_| self.unreadable_field_error(name))
     }
 
     /// A time, or the beginning of a day.
