@@ -13,6 +13,7 @@ mod links;
 mod module_order;
 mod modules;
 mod named_tests;
+mod plainness;
 mod profiles;
 mod proto;
 mod size;
@@ -70,6 +71,7 @@ pub fn run(repository: &Repository) -> Result<Report> {
     findings.extend(modules::check(files));
     findings.extend(deletes::check(files));
     findings.extend(leftovers::check(files));
+    findings.extend(plainness::check(files));
     findings.extend(links::check(files, &repository.paths));
     findings.extend(proto::check(files));
     findings.extend(profiles::check(files));

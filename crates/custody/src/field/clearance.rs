@@ -65,7 +65,8 @@ pub(crate) fn record_clearance(decision: &mut Decision<'_>, command: &ClearPerso
         facts.insert(Fact::Device, names.join(" ").into());
     }
     let of = |wanted: Tie| found.iter().filter(|(_, tie)| *tie == wanted).map(|(device, _)| device.clone()).collect();
-    let (lost, sealed): (Vec<_>, Vec<_>) = (of(Tie::Lost), of(Tie::Sealed));
+    let lost: Vec<_> = of(Tie::Lost);
+    let sealed: Vec<_> = of(Tie::Sealed);
     let findings = [(lost.is_empty(), "DEVICE_LOST"), (sealed.is_empty(), "DEVICE_SEALED_SECRET")];
     let findings: Vec<_> = findings.iter().filter(|(none, _)| !none).map(|(_, name)| (*name).to_owned()).collect();
     add_findings_fact(&mut facts, &findings);

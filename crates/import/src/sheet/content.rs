@@ -43,7 +43,8 @@ impl Content {
 
     pub(super) fn on_start_tag(&mut self, tag: &StartTag<()>, rules: &Rules) {
         let small = |name| attribute(tag, name).unwrap_or_default().to_lowercase().replace(char::is_whitespace, "");
-        let (name, style): (&[u8], _) = (tag.name.as_slice(), small("style"));
+        let name: &[u8] = tag.name.as_slice();
+        let style = small("style");
         let is_hidden = css::hides_content(&style) || attribute(tag, "hidden").is_some();
         if name == b"input" && !is_hidden && !NO_TEXT_INPUTS.contains(&small("type").as_str()) {
             self.append_text(&attribute(tag, "value").unwrap_or_default());

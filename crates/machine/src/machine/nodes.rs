@@ -283,7 +283,8 @@ fn is_node_known_or_no_voters_yet(rows: &dyn Rows, node: NodeId) -> Result<bool,
 /// Whether there are no voters yet, or exactly these: the genesis may be proposed again.
 fn are_voters_unset_or_same(rows: &dyn Rows, wanted: &[NodeId]) -> Result<bool, RowError> {
     let voters = topology::read::nodes(rows)?.into_iter().filter(|node| node.voter).map(|node| node.id);
-    let (voters, wanted): (BTreeSet<_>, BTreeSet<_>) = (voters.collect(), wanted.iter().copied().collect());
+    let voters: BTreeSet<_> = voters.collect();
+    let wanted: BTreeSet<_> = wanted.iter().copied().collect();
     Ok(voters.is_empty() || voters == wanted)
 }
 

@@ -118,7 +118,9 @@ fn body_from_offset(
 fn parse_final_content_range(range: &str) -> Option<(u64, Option<u64>)> {
     let (range, size) = range.strip_prefix("bytes ")?.split_once('/')?;
     let (start, last) = range.split_once('-')?;
-    let (start, last, size): (u64, u64, u64) = (start.parse().ok()?, last.parse().ok()?, size.parse().ok()?);
+    let start: u64 = start.parse().ok()?;
+    let last: u64 = last.parse().ok()?;
+    let size: u64 = size.parse().ok()?;
     (start <= last && last.checked_add(1) == Some(size)).then_some((start, Some(size)))
 }
 

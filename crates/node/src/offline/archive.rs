@@ -52,7 +52,8 @@ pub fn open_backup_folder(
     folder: &Path,
     kek: &KeyEncryptionKey,
 ) -> anyhow::Result<BackupWithKey<impl Fn(&PartName) -> io::Result<File> + use<>>> {
-    let (folder, path): (PathBuf, _) = (folder.to_owned(), folder.join(CONTENTS));
+    let path = folder.join(CONTENTS);
+    let folder: PathBuf = folder.to_owned();
     let contents = fs::read(&path).with_context(|| msg!("path-unreadable", path).into_error())?;
     Ok(BackupWithKey {
         key: BackupKey::derive(kek),

@@ -44,7 +44,8 @@ pub(super) fn check_chain_to_root(
     let mut below = &signer;
     for depth in 0..=INTERMEDIATES_MAX {
         let mut algorithm = Der(below.as_raw()).read_content(SEQUENCE)?;
-        let (_, algorithm) = (algorithm.read_whole_element()?, algorithm.read_content(SEQUENCE)?.0);
+        algorithm.read_whole_element()?;
+        let algorithm = algorithm.read_content(SEQUENCE)?.0;
         let mut has_issued = |issuer: &&X509Certificate<'_>| {
             issuer.subject().as_raw() == below.issuer().as_raw() && {
                 let holds = verify_message_signature(

@@ -153,7 +153,8 @@ impl Cursor<'_> {
     fn parse_weekday(&mut self) -> Option<Weekday> {
         const DAYS: [&str; 8] = ["一", "二", "三", "四", "五", "六", "日", "天"];
         let is_bracketed = self.consume_any_word(&["("]).is_some();
-        let (_, day) = (self.consume_any_word(&["星期", "周", "礼拜"])?, self.consume_any_word(&DAYS)?);
+        self.consume_any_word(&["星期", "周", "礼拜"])?;
+        let day = self.consume_any_word(&DAYS)?;
         if is_bracketed {
             self.consume_any_word(&[")"])?;
         }
@@ -196,7 +197,9 @@ impl Cursor<'_> {
     }
 
     fn parse_time_with_colons(&mut self) -> Option<(i64, i64, Option<i64>)> {
-        let (hour, _, minute) = (self.parse_digits(1..=2)?, self.consume_any_word(&[":"])?, self.parse_digits(1..=2)?);
+        let hour = self.parse_digits(1..=2)?;
+        self.consume_any_word(&[":"])?;
+        let minute = self.parse_digits(1..=2)?;
         let second =
             self.parse_or_backtrack(|rest| rest.consume_any_word(&[":"]).and_then(|_| rest.parse_digits(1..=2)));
         Some((hour, minute, second.map(|second| second * 1000 + self.parse_fraction_ms())))
@@ -214,7 +217,8 @@ impl Cursor<'_> {
     }
 
     fn parse_time_in_words(&mut self) -> Option<(i64, i64, Option<i64>)> {
-        let (hour, _) = (self.parse_number_below_100()?, self.consume_any_word(&["点钟", "点", "时"])?);
+        let hour = self.parse_number_below_100()?;
+        self.consume_any_word(&["点钟", "点", "时"])?;
         let with = |unit| {
             move |rest: &mut Self| {
                 let number = rest.parse_number_below_100()?;

@@ -265,7 +265,8 @@ impl States {
             }
             (None, _) => copy_backup(Path::new(&state.place), folder.path())?,
         }
-        let (metadata, kek): (PathBuf, _) = (folder.path().to_owned(), self.kek.clone());
+        let metadata: PathBuf = folder.path().to_owned();
+        let kek = self.kek.clone();
         let looking = run_in_private_folder(move |scratch| {
             offline::with_verified_unpacked_rows((&metadata, &genesis), scratch, &kek, look)
                 .map_err(offline_node_failure)?

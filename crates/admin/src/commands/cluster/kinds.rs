@@ -29,7 +29,8 @@ impl SetKind {
     pub(super) async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
         let output = globals.output();
         let last_in_district = self.last_in_district;
-        let (node_ids, kind): (Vec<_>, _) = (self.nodes.iter().map(|node| node.0).collect(), self.kind.clone());
+        let node_ids: Vec<_> = self.nodes.iter().map(|node| node.0).collect();
+        let kind = self.kind.clone();
         let asked = PlanKindRequest { node_ids: node_ids.clone(), kind: kind.clone(), last_in_district };
         let planned = client.ask(asked).await?;
         let mut json = json::message_to_json(&planned);

@@ -167,6 +167,7 @@ fn parse_planned_nodes(text: &str) -> Result<PlannedNodes, strongroom_types::mes
     let (district, of) = parse_name_and_value(text)?;
     let (count, size) = of.split_once(['x', '×']).ok_or_else(told)?;
     let district: DistrictName = district.parse().map_err(|_| told())?;
-    let (count, size): (u32, ByteSize) = (count.parse().map_err(|_| told())?, size.parse().map_err(|_| told())?);
+    let count: u32 = count.parse().map_err(|_| told())?;
+    let size: ByteSize = size.parse().map_err(|_| told())?;
     Ok(PlannedNodes { district: district.to_string(), node_count: count, disk_bytes: size.0 })
 }

@@ -50,7 +50,8 @@ pub(super) fn preview_card_ingest(card: &Path, config: Option<PathBuf>, output: 
     let within = |path: &PathBuf| path.strip_prefix(card).unwrap_or(path).display().to_string();
     let why = |why: &SkipReason| if *why == SkipReason::Other { msg!("station-skipped-other") } else { why.describe() };
     let skipped = plan.skipped.iter().flat_map(|(kind, paths)| paths.iter().map(move |path| (within(path), why(kind))));
-    let (skipped, model): (Vec<_>, _) = (skipped.collect(), plan.model.map(|model| &model.name));
+    let skipped: Vec<_> = skipped.collect();
+    let model = plan.model.map(|model| &model.name);
     let unread: Vec<_> = unread.iter().map(|why| why.message().clone()).collect();
     let json = keys![
         model, clears: model.is_some_and(|model| clear.contains(model)),

@@ -324,7 +324,8 @@ fn reopen_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
 }
 
 fn renumber_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
-    let (wrong, right): (CaseId, CaseId) = (said.require_parsed(Fact::Case)?, said.require_parsed(Fact::After)?);
+    let wrong: CaseId = said.require_parsed(Fact::Case)?;
+    let right: CaseId = said.require_parsed(Fact::After)?;
     for item in &said.record.items {
         let binding = replay.require_row(&CASE_ITEMS, &(wrong.clone(), *item), "this binding")?;
         replay.remove_row(&CASE_ITEMS, &(wrong.clone(), *item))?;
