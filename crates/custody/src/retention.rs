@@ -90,7 +90,7 @@ pub enum ProfileChangeCause {
     Refiling,
 }
 
-/// The retention of an item sealed under `profile`. `start` comes from [`crate::base::clock::ClockRow::safe_term_start_time`].
+/// The retention of an item sealed under `profile`. `start` comes from [`crate::base::clock::ClockRow::term_start_with_tick_margin`].
 #[must_use]
 pub fn retention_at_seal(profile: &ProfileRow, version: u64, start: UnixMillis) -> Retention {
     Retention {

@@ -89,7 +89,7 @@ impl RecordParser for CustodyRecordParser {
             .and_then(|reading| reading.facts.get(&Fact::Policy))
         {
             Some(Value::Bytes(policy)) => policy.as_slice().try_into().map_err(|_| missing_fact_error("a policy"))?,
-            _ => custody::organisation::voters::read_next_policy_fingerprint(record)
+            _ => custody::organisation::voters::require_next_policy_fingerprint(record)
                 .map_err(|why| FactsError(why.render_english()))?,
         };
         Ok(VoterChangeFacts { next_policy: PolicyFingerprint::new(next_policy) })

@@ -130,7 +130,8 @@ pub fn verify_to_latest_policy(first: Policy, shown: Vec<VoterSuccession>) -> Re
             verify_cosigned_record(record, salt, leaf, &proof, policy)?;
             return Err(SuccessionError::UnknownAct(seq));
         }
-        if voters::read_next_policy_fingerprint(&record).map_err(|why| SuccessionError::Record(why.render_english()))?
+        if voters::require_next_policy_fingerprint(&record)
+            .map_err(|why| SuccessionError::Record(why.render_english()))?
             != *next.fingerprint().as_bytes()
         {
             return Err(SuccessionError::OtherNext(next.fingerprint()));

@@ -86,7 +86,7 @@ fn erasure_sites_of_items(rows: &dyn Rows, items: impl Iterator<Item = ItemId>) 
 
 /// The removed media that were still in the cluster when the first of these items began to arrive.
 fn media_removed_since_arrival(rows: &dyn Rows, items: &[ItemId]) -> Result<Vec<RemovedMedium>, RowError> {
-    let mut media = removed::read_all_media(rows)?;
+    let mut media = removed::read_disks_and_replicas(rows)?;
     if media.is_empty() || items.is_empty() {
         return Ok(Vec::new());
     }

@@ -45,7 +45,7 @@ pub(crate) fn await_disks_after_restore(rows: &mut dyn Rows, plan: &RestorePlan)
         &plan.later_nodes.iter().map(|(node, _)| *node).collect::<Vec<_>>(),
     )?;
     // Until such a node is readmitted, it is a machine outside the cluster that may hold shards and keys.
-    let mut outside = removed::read_all_media(rows)?;
+    let mut outside = removed::read_disks_and_replicas(rows)?;
     let before = RecordSeq(tree::size(rows)?);
     let at = clock::read(rows)?.wall;
     for (node, disks) in &plan.later_nodes {
@@ -141,6 +141,6 @@ fn removed_media(
         ErasureSite::Disk(disk) => !owners.contains_key(&disk) && !seen.contains(&medium.site),
         ErasureSite::Replica(node) => nodes.iter().all(|row| row.id != node),
     };
-    gone.extend(removed::read_all_media(rows)?.into_iter().filter(is_unknown));
+    gone.extend(removed::read_disks_and_replicas(rows)?.into_iter().filter(is_unknown));
     Ok(gone)
 }

@@ -6,7 +6,7 @@ use strongroom_types::{Message, msg};
 use crate::{Fact, PartlyKnownRecord};
 
 /// The fingerprint of the next policy, from the record that approved a replacement, changed the log's key or the witnesses, or began the cluster anew.
-pub fn read_next_policy_fingerprint(record: &[u8]) -> Result<[u8; 32], Message> {
+pub fn require_next_policy_fingerprint(record: &[u8]) -> Result<[u8; 32], Message> {
     let record = PartlyKnownRecord::from_bytes(record)
         .and_then(PartlyKnownRecord::into_known)
         .map_err(Message::english_prose)?;

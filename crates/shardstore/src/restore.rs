@@ -4,7 +4,7 @@
 use strongroom_ledger::{Leaf, Policy, Salt, TlogProof, commitment};
 use strongroom_record::{
     PartlyKnownRecord, Record,
-    policy::read_next_policy_fingerprint,
+    policy::require_next_policy_fingerprint,
     restore::{RestoreOrder, RestorePlan, UnverifiedRecord, read_restore_order},
     sha256,
 };
@@ -16,7 +16,7 @@ pub fn verify_restore_record(record: &[u8], before: &Policy) -> Result<Option<Re
     let Some(order) = read_restore_order(record)? else { return Ok(None) };
     check_order_authorised(&order, before)?;
     // The record is proved only under the policy that it names. Anybody could put a genuine order into a record of their own.
-    if read_next_policy_fingerprint(record)? != sha256(order.plan.policy.as_bytes()) {
+    if require_next_policy_fingerprint(record)? != sha256(order.plan.policy.as_bytes()) {
         return Err(msg!("restore-order-other-next-policy"));
     }
     Ok(Some(order.plan))

@@ -14,7 +14,7 @@ use std::{
 };
 
 use strongroom_ledger::{ConsistencyProof, Policy, PolicyFingerprint, ProofError, TreeHead, commitment};
-use strongroom_record::policy::read_next_policy_fingerprint;
+use strongroom_record::policy::require_next_policy_fingerprint;
 use strongroom_types::{ClusterId, DiskId, TreeHash};
 
 use crate::{
@@ -89,7 +89,7 @@ impl DiskTrust {
         if commitment::compute(&change.salt, &change.record) != change.leaf.commitment {
             return Err(PermitError::OtherRecord { seq });
         }
-        let says = read_next_policy_fingerprint(&change.record).map_err(|why| wrong(why.render_english()))?;
+        let says = require_next_policy_fingerprint(&change.record).map_err(|why| wrong(why.render_english()))?;
         let next = Policy::parse_canonical(&change.next).map_err(|error| wrong(error.to_string()))?;
         if *next.fingerprint().as_bytes() != says || next.origin() != self.policy.origin() {
             return Err(wrong("it names another policy".to_owned()));

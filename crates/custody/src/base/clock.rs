@@ -82,7 +82,7 @@ impl ClockRow {
     /// The start of a term that begins now. No later tick credits time from before this instant: the next one may cover
     /// up to [`limits::CLOCK_GAP_MS_MAX`] of it, and that much is added.
     #[must_use]
-    pub fn safe_term_start_time(&self, wall: UnixMillis) -> UnixMillis {
+    pub fn term_start_with_tick_margin(&self, wall: UnixMillis) -> UnixMillis {
         self.t.plus_ms(limits::CLOCK_GAP_MS_MAX).max(wall)
     }
 
@@ -425,7 +425,7 @@ mod tests {
             readings_with_tick(tick, &(1..=3).map(|node| clock_reading(node, 1, passed, wall)).collect::<Vec<_>>())
         };
         // No tick for a thousand minutes, in which it seals what it likes.
-        let sealed = read(&rows).expect("reads").safe_term_start_time(UnixMillis(START));
+        let sealed = read(&rows).expect("reads").term_start_with_tick_margin(UnixMillis(START));
         assert_eq!(tick(&mut rows, &of(1000, 1), 3).expect("reads"), Some(999 * MINUTE), "the rest is an outage");
         // Readings from in between, made for the tick that is over, count no more.
         for minutes in [1001, 1002, 1003] {

@@ -62,7 +62,7 @@ pub(super) fn seal_item(
     let device = DEVICES.read(decision.rows, &description.device)?;
 
     // Footage that was disposed of and comes again keeps its first start, or every upload would renew its retention.
-    let now = clock.safe_term_start_time(sealed_at);
+    let now = clock.term_start_with_tick_margin(sealed_at);
     let returned_footage = returned::earlier_retention_start(decision, (&description, &original), now)?;
     let takeover = takeover::authorize_claimed_takeover(&*decision.rows, station, &description)?;
     let returned_companion = returned::companions::earlier_retention_start(decision, (&description, &original), now)?;

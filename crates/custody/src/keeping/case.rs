@@ -510,7 +510,7 @@ pub(crate) fn archive(decision: &mut Decision<'_>, command: &ArchiveCase) -> Res
         let max = limits::CASE_ARCHIVES_MAX;
         return Err(Refusal::invalid(msg!("case-archive-limit", max)).into());
     }
-    let entered = clock::read(decision.rows)?.safe_term_start_time(decision.wall);
+    let entered = clock::read(decision.rows)?.term_start_with_tick_margin(decision.wall);
     let seq = decision.next_seq();
     let archived = CaseArchivingRow { archive, entered, by: by.id, seq, corrected: None };
     let mut more = archive_facts(&archive);

@@ -25,7 +25,7 @@ use crate::{
 };
 
 pub use crate::registers::two_person::ProposalOutcome as VoterChangeEnd;
-pub use strongroom_record::policy::read_next_policy_fingerprint;
+pub use strongroom_record::policy::require_next_policy_fingerprint;
 
 /// How many voters there may be: so many have a majority when one or two of them are gone.
 const VOTER_COUNTS: [usize; 3] = [1, 3, 5];

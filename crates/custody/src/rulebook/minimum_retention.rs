@@ -16,7 +16,7 @@ pub const PROFILE_VERSIONS: Table<ProfileName, VersionsRow> = Table::new(40, "pr
 /// Retention as it stands (rule C1).
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Retention {
-    /// The later of the voters' wall clock and the compliance clock at the seal ([`crate::base::clock::ClockRow::safe_term_start_time`]).
+    /// The later of the voters' wall clock and the compliance clock at the seal ([`crate::base::clock::ClockRow::term_start_with_tick_margin`]).
     #[n(0)]
     pub start: UnixMillis,
     /// Profile that sealed it.

@@ -64,7 +64,7 @@ fn c3_a_voter_is_replaced_by_two_people_and_the_record_names_the_next_policy() {
         (Some("n1 n2 n3"), Some("n1 n3 n4"))
     );
     assert_eq!(record.fact_as_text(Fact::PolicyText), Some("the next policy"));
-    assert_eq!(voters::read_next_policy_fingerprint(&record.to_bytes()), Ok([0xdd; 32]));
+    assert_eq!(voters::require_next_policy_fingerprint(&record.to_bytes()), Ok([0xdd; 32]));
     assert_eq!(voters::waiting_change(&cluster.rows).expect("reads"), None);
     let end = voters::read_change(&cluster.rows, change).expect("a row").end.expect("approved");
     assert_eq!((end.by.as_str(), end.withdrawn), ("security", None));
@@ -154,8 +154,8 @@ fn no_other_record_leads_to_a_policy() {
     let mut cluster = Cluster::new();
     submit_proposal(&mut cluster);
     let proposal = cluster.last_record().to_bytes();
-    assert!(voters::read_next_policy_fingerprint(&proposal).is_err(), "one person's word");
+    assert!(voters::require_next_policy_fingerprint(&proposal).is_err(), "one person's word");
     cluster.assert_refused("head", approve_voter_command(RecordSeq(1), current_voter_facts()), Reason::RoleNotAllowed);
-    assert!(voters::read_next_policy_fingerprint(&cluster.last_record().to_bytes()).is_err(), "a refusal");
-    assert!(voters::read_next_policy_fingerprint(b"nonsense").is_err());
+    assert!(voters::require_next_policy_fingerprint(&cluster.last_record().to_bytes()).is_err(), "a refusal");
+    assert!(voters::require_next_policy_fingerprint(b"nonsense").is_err());
 }

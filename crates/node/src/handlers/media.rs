@@ -89,7 +89,7 @@ pub(super) fn disks_missing_from_node_report(
 pub(super) fn removed_media_of_unknown_fate(rows: &dyn Rows) -> Result<Vec<wire::RemovedMedium>, RowError> {
     let awaited = unanswered::nodes_awaiting_readmission(rows)?;
     let mut listed = Vec::new();
-    for medium in removed::read_all_media(rows)? {
+    for medium in removed::read_disks_and_replicas(rows)? {
         let fate = closing::signed_fate(rows, medium.site)?;
         if listed.len() < LISTED_MAX && !fate.is_some_and(MediumFate::is_known) {
             listed.push(wire::RemovedMedium {
@@ -107,8 +107,8 @@ pub(super) fn media_removed_between_states(
     before: &dyn Rows,
     after: &dyn Rows,
 ) -> Result<Vec<wire::RemovedMedium>, RowError> {
-    let known = removed::read_all_media(before)?;
-    let mut new = removed::read_all_media(after)?;
+    let known = removed::read_disks_and_replicas(before)?;
+    let mut new = removed::read_disks_and_replicas(after)?;
     new.retain(|medium| !known.contains(medium));
     let disks: Vec<_> = new.iter().filter_map(medium_disk_id).collect();
     let holding = keepers::disks_still_holding_shards(after, &disks)?;

@@ -306,7 +306,7 @@ fn archive_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let mut row = replay.require_case(&case)?;
     row.archives.push(CaseArchivingRow {
         archive: said.require_case_archiving()?,
-        // As `ClockRow::safe_term_start_time` has it: no later tick credits time from before.
+        // As `ClockRow::term_start_with_tick_margin` has it: no later tick credits time from before.
         entered: said.t.plus_ms(limits::CLOCK_GAP_MS_MAX).max(said.record.wall),
         by: said.require_actor()?,
         seq: said.seq,

@@ -127,8 +127,9 @@ fn affected_sites(rows: &dyn Rows, command: &CloseLost) -> Result<Vec<ErasureSit
         return Ok(vec![command.keeper]);
     };
     let mut sites = Vec::new();
-    for medium in
-        removed::read_all_media(rows)?.into_iter().filter(|medium| medium.node == node && medium.left_with_node)
+    for medium in removed::read_disks_and_replicas(rows)?
+        .into_iter()
+        .filter(|medium| medium.node == node && medium.left_with_node)
     {
         if command.fate.is_known() || !signed_fate(rows, medium.site)?.is_some_and(MediumFate::is_known) {
             sites.push(medium.site);

@@ -36,7 +36,7 @@ pub struct RemovedMedium {
 }
 
 /// Disks by id, then replicas.
-pub fn read_all_media(rows: &dyn Rows) -> Result<Vec<RemovedMedium>, RowError> {
+pub fn read_disks_and_replicas(rows: &dyn Rows) -> Result<Vec<RemovedMedium>, RowError> {
     REMOVED.values_under_prefix(rows, &())
 }
 
@@ -52,7 +52,7 @@ pub(super) fn last_closure_record(rows: &dyn Rows, site: ErasureSite) -> Result<
 
 /// Makes the register hold exactly these media. Those that it knows keep their rows.
 pub fn replace_all_media(rows: &mut dyn Rows, media: &[RemovedMedium]) -> Result<(), RowError> {
-    let known = read_all_media(rows)?;
+    let known = read_disks_and_replicas(rows)?;
     for back in known.iter().filter(|known| media.iter().all(|medium| medium.site != known.site)) {
         REMOVED.remove(rows, back.site);
         if let Some(second) = LOST.read(rows, &back.site)?.and_then(|row| row.second) {

@@ -46,7 +46,7 @@ pub(super) fn seal_item(
     let (version, profile) = newest_profile_of_unit(decision.rows, &description)?;
     let seq = decision.next_seq();
     let device = DEVICES.read(decision.rows, &description.device)?;
-    let now = clock.safe_term_start_time(sealed_at);
+    let now = clock.term_start_with_tick_margin(sealed_at);
     let first_kept = returned::earlier_retention_start(decision, (&description, &original), now)?;
     let takeover = takeover::authorize_claimed_takeover(&*decision.rows, station, &description)?;
     let quarantined = (device.is_none() && !description.device.is_desk() && takeover.is_none()) || first_kept.is_some();
