@@ -110,6 +110,12 @@ impl RestorePlan {
         u8::try_from(self.next_term.saturating_sub(self.term) / TERMS_LEFT_OUT).unwrap_or(u8::MAX).max(1)
     }
 
+    /// Whether this log entry came after the restored state in a history from before the restore.
+    #[must_use]
+    pub const fn gives_up_entry(&self, term: u64, index: u64) -> bool {
+        index > self.index && is_term_gap_from_restore(term, self.next_term)
+    }
+
     /// Records that are known to have been, and are not in this state.
     #[must_use]
     pub const fn missing_record_count(&self) -> u64 {

@@ -8,7 +8,7 @@ mod turns;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use futures::future::join_all;
-use strongroom_custody::organisation::restore::is_term_gap_from_restore;
+use strongroom_custody::organisation::restore;
 use strongroom_proto::peer::{PingRequest, PingResponse, meta_service_client::MetaServiceClient};
 use strongroom_topology::{NodeRow, NodeState};
 use strongroom_types::NodeId;
@@ -119,14 +119,26 @@ async fn ping_and_record_health(node: &Node, other: &NodeRow) -> bool {
     // A node that missed a restore may still accept this node as a voter of the old group, so it must be told of the
     // restore.
     let answers = answer.is_some();
-    let applied_term = answer.as_ref().map_or(0, |answer| answer.applied_term);
-    let is_before_restore = applied_term > 0 && is_term_gap_from_restore(applied_term, node.metastore.metrics().term);
-    let has_to_hear = is_before_restore || (answers && node.directory.is_stale_voter_after_restore(other.id));
+    let has_to_hear = answer.as_ref().is_some_and(|answer| {
+        node.directory.is_stale_voter_after_restore(other.id) || has_applied_lost_entries(node, answer)
+    });
     update_peer_health_for_placement(node, other, answer);
     if !follows || has_to_hear {
         introduce_as_voter(node, client, other.id).await;
     }
     answers
+}
+
+/// Whether a peer has applied entries that the last restore gave up. A node that only replays the old log has not. It must
+/// not be told of the restore, because a former voter would take that for its exclusion.
+fn has_applied_lost_entries(node: &Node, answer: &PingResponse) -> bool {
+    if answer.applied_term == 0
+        || !restore::is_term_gap_from_restore(answer.applied_term, node.metastore.metrics().term)
+    {
+        return false;
+    }
+    let last = restore::last_restore(&*node.metastore.local_view().rows());
+    last.is_ok_and(|last| last.is_some_and(|last| last.plan.gives_up_entry(answer.applied_term, answer.applied_index)))
 }
 
 /// A voter of an earlier release reports its time only in its reading for the next tick.

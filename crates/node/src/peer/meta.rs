@@ -175,7 +175,10 @@ impl MetaService for Meta {
         let voter = shown.map_err(|refusal| status::from_refusal(&refusal))?;
         let known =
             restore::last_restore(&*rows).map_err(|error| report_refusal_as_status(&internal_refusal(error)))?;
-        let is_news = |plan: &&RestorePlan| known.as_ref().is_none_or(|known| known.plan.size < plan.size);
+        // A second restore can start from the same backup as the first, or from an older one.
+        let is_news = |plan: &&RestorePlan| {
+            known.as_ref().is_none_or(|known| known.plan.size < plan.size || known.plan.next_term < plan.next_term)
+        };
         let missed: Vec<_> = voter.restored.iter().filter(is_news).collect();
         self.abort_or_refuse_on_missed_restore(&missed).map_err(|refusal| status::from_refusal(&refusal))?;
         tracing::info!(peer_id = %voter.row.id, changes = voter.changes, "a voter proved itself that this node did not know");
@@ -235,11 +238,7 @@ impl Meta {
         }
         let metrics = node.metastore.metrics();
         let what = msg!("restore-node-has-extra-entries", node = node.id);
-        let has_applied_more = |plan: &&RestorePlan| {
-            metrics.last_applied > plan.index
-                && restore::is_term_gap_from_restore(metrics.last_applied_term, plan.next_term)
-        };
-        if plans.iter().any(has_applied_more) {
+        if plans.iter().any(|plan| plan.gives_up_entry(metrics.last_applied_term, metrics.last_applied)) {
             abort_process(&format!("{}: {}", what.render_english(), remedy.render_english()));
         }
         if plans.iter().any(|plan| metrics.last_log_index > plan.index && metrics.term < plan.next_term) {
