@@ -7,7 +7,6 @@ use strongroom_custody::disposal::erasure::{
     removed::{self, RemovedMedium},
     stuck,
 };
-use strongroom_custody::registers::unanswered;
 use strongroom_i18n::units::format_duration;
 use strongroom_machine::keepers;
 use strongroom_proto::{cluster as wire, peer::PingDisk};
@@ -87,14 +86,13 @@ pub(super) fn disks_missing_from_node_report(
 
 /// The media that have left the cluster, and of which nobody has signed that they were wiped or destroyed.
 pub(super) fn removed_media_of_unknown_fate(rows: &dyn Rows) -> Result<Vec<wire::RemovedMedium>, RowError> {
-    let awaited = unanswered::nodes_awaiting_readmission(rows)?;
     let mut listed = Vec::new();
     for medium in removed::read_disks_and_replicas(rows)? {
         let fate = closing::signed_fate(rows, medium.site)?;
         if listed.len() < LISTED_MAX && !fate.is_some_and(MediumFate::is_known) {
             listed.push(wire::RemovedMedium {
                 closed_as_lost: fate.is_some(),
-                awaits_readmission: awaited.contains(&medium.node),
+                awaits_readmission: read::node(rows, medium.node)?.is_none(),
                 ..removed_medium_to_wire(&medium)
             });
         }
