@@ -48,6 +48,13 @@ pub(crate) fn resolve_device(rows: &dyn Rows, said: &DeviceId) -> Result<DeviceI
     Ok(said.clone())
 }
 
+/// Remembers a stored item under the numbers that earlier rules did not read from the name of its camera.
+pub(crate) fn index_under_newer_spellings(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
+    let said = device_at_seal(item);
+    let was_read_alike = said.as_str().is_ascii() && possible_camera_numbers(rows, said)?.len() <= 1;
+    if was_read_alike { Ok(()) } else { index_if_camera_unregistered(rows, id, item) }
+}
+
 /// Remembers an item if its device is not registered.
 pub(crate) fn index_if_camera_unregistered(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
     for number in possible_camera_numbers(rows, device_at_seal(item))? {

@@ -11,7 +11,7 @@ use strongroom_types::{
 use super::recordings::has_restriction_or_class;
 use crate::{
     base::{step::Stop, stored_key},
-    field::{envelope, ties},
+    field::{envelope, strays, ties},
     item::{
         bytes::{FILLED, Filled, REVIEWED, TIES_FILED},
         index::{self, IndexCoverage},
@@ -65,6 +65,7 @@ pub(super) fn tie_next_page_of_items(decision: &mut Decision<'_>) -> Result<(), 
     }
     for (id, item) in index::take_next_backfill_page(decision.rows, &TIES_FILED.table, &(TIES_FILED.number, ()))? {
         ties::index_and_link_item(decision.rows, id, &item)?;
+        strays::index_under_newer_spellings(decision.rows, id, &item)?;
         item.description
             .activity
             .iter()

@@ -209,6 +209,19 @@ fn a_number_in_any_case_and_width_is_that_of_its_sealed_camera() {
 }
 
 #[test]
+fn the_upgrade_restricts_what_a_sealed_camera_sent_under_another_spelling() {
+    for said in ["ｓｎ４７１１", "USB-sn4711"] {
+        let mut cluster = cluster_at_rules_version_6();
+        cluster.apply_ok("custodian", stations::number_device_command("D1", &["SN4711"]));
+        cluster.apply_ok("station", removals::seal_device_in_envelope_command("MF-1", None));
+        apply_all_as_station(&mut cluster, [seal_named_file_command(1, "F1.MP4", device_number_setter(said))]);
+        upgrade_from_6(&mut cluster);
+        cluster.pass_time_and_tick(1000);
+        assert_eq!(kinds(&cluster, 1), [SuspectedSecret], "{said}");
+    }
+}
+
+#[test]
 fn a_number_that_itself_begins_with_usb_is_found_before_and_after_it_is_registered() {
     let mut cluster = Cluster::new();
     apply_all_as_station(&mut cluster, [seal_named_file_command(1, "F1.MP4", device_number_setter("USB-7"))]);
