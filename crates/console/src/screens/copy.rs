@@ -8,7 +8,7 @@ use maud::{Markup, html};
 use strongroom_client::copy_out::name;
 use strongroom_film::media;
 use strongroom_profile::words::Of;
-use strongroom_proto::access::{BeginCopyOutRequest, EndSessionRequest, GrantedItem};
+use strongroom_proto::access::{BeginCopyOutRequest, GrantedItem};
 use strongroom_proto::convert;
 use strongroom_proto::ingest::FetchReceiptRequest;
 use strongroom_proto::request;
@@ -180,7 +180,7 @@ async fn end_copy_session(v: &PageRequest) -> Answer {
             &parts::main_button(v, "/", v.translate("ui-inbox")),
         );
     }
-    v.call_cluster(EndSessionRequest { session_id: copy.session.into(), complete, ..Default::default() }).await?;
+    v.client.stop_readers_and_end_session(copy.session, complete).await?;
     v.console.viewings.forget_session(copy.session);
     v.redirect_with_done_notice(&request_address(&copy.request))
 }
