@@ -198,6 +198,14 @@ def test_nothing_of_a_suspected_secret_is_sent(is_lost, cluster, camera, liar_to
     assert set(liar.calls) == {"ListRoster"}
 
 
+def test_the_docks_own_receipts_are_not_taken_for_footage(cluster, camera):
+    camera.record(1000)
+    [item] = camera.take()
+    with pytest.raises(Failure, match=BAD_ARGUMENT + "the dock's own file"):
+        camera.take(files=[camera.state / f"receipts/{item}.receipt"])
+    assert len(cluster.items(camera.device)) == 1
+
+
 def test_bad_input_is_named(cluster, library, camera):
     camera.record(1000)
     good, context = cluster.context.read_text(), cluster.folder / "changed.toml"

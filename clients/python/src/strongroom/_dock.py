@@ -18,6 +18,7 @@ from .holder.v1.holder_service_pb2 import LookUpBytesRequest, LookUpBytesRespons
 from .station.v1 import station_service_pb2 as station
 
 BATCH_ITEMS_MAX = 1000
+OWN_FOLDERS = ("uploads", "receipts")
 ENDED = "this docking has ended: call `take` again"
 UNREGISTERED_REMEDY = (
     "keep the card; have the camera registered (`strongroom device add`) and its footage released "
@@ -30,7 +31,7 @@ class Dock:
 
     def __init__(self, client: Client, unit: str, state: str | PathLike[str]) -> None:
         self._nodes, self._unit, self._state = client._nodes, unit, Path(state).absolute()
-        for folder in ("uploads", "receipts"):
+        for folder in OWN_FOLDERS:
             _durable.create_folder(self._state / folder)
 
     def take(self, device: str, recordings: Iterable[Recording], *, clock_offset_ms: int | None = None) -> "Docking":
@@ -40,6 +41,8 @@ class Dock:
         `clock_offset_ms` is the camera's clock minus the dock's, if the dock has measured it.
         """
         card = {Path(recording.path).absolute(): recording for recording in recordings}
+        for path in card:
+            self._refuse_own_file(path)
         device, at_ms = _roster.look_up(self._nodes, self._unit, device)
         docking = Docking(self._nodes, device, len(card), at_ms)
         failures: list[Exception] = []
@@ -76,8 +79,14 @@ class Dock:
 
     def upload(self, device: str, recording: Recording) -> Receipt:
         """Uploads one file without a docking. Its receipt alone is no reason to delete it."""
+        self._refuse_own_file(Path(recording.path))
         source = Source(recording.path)
         return self._upload(_roster.look_up(self._nodes, self._unit, device).device, recording, source)
+
+    def _refuse_own_file(self, path: Path) -> None:
+        """A state folder on the card would have its receipts sealed as footage, and then deleted."""
+        if any(path.resolve().is_relative_to((self._state / own).resolve()) for own in OWN_FOLDERS):
+            raise ValueError(f"{path} is the dock's own file, and no recording: keep the state folder off the card")
 
     def _upload(self, device: str, recording: Recording, source: Source) -> Receipt:
         original = _recording.describe(recording, device, self._unit, source.size_bytes)

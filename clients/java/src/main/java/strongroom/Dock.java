@@ -39,6 +39,7 @@ public final class Dock {
     public Docking take(String device, List<Recording> recordings, Duration clockOffset) throws IOException {
         Map<Path, Recording> card = new LinkedHashMap<>();
         recordings.forEach(recording -> card.put(recording.path, recording));
+        card.keySet().forEach(this::refuseOwnFile);
         Camera camera = new Camera(nodes, unit, device);
         Docking docking = new Docking(nodes, camera, card.size());
         IOException first = null;
@@ -89,7 +90,18 @@ public final class Dock {
 
     /** Uploads one file without a docking. Its receipt alone is no reason to delete it. */
     public Receipt upload(String device, Recording recording) throws IOException {
+        refuseOwnFile(recording.path);
         return upload(new Camera(nodes, unit, device), recording, new Source(recording.path));
+    }
+
+    /** A state folder on the card would have its receipts sealed as footage, and then deleted. */
+    private void refuseOwnFile(Path path) {
+        Path own = state.toAbsolutePath().normalize();
+        Path file = path.normalize();
+        if (file.startsWith(own.resolve("uploads")) || file.startsWith(own.resolve("receipts"))) {
+            throw new IllegalArgumentException(
+                    path + " is the dock's own file, and no recording: keep the state folder off the card");
+        }
     }
 
     private Receipt upload(Camera camera, Recording recording, Source source) throws IOException {
