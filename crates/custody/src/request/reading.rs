@@ -135,6 +135,11 @@ fn check_approvals(rows: &(impl Rows + ?Sized), row: &RequestRow, id: ItemId) ->
         }),
     };
     match (standing::reader_limit_of_item(rows, id)?, unknown) {
+        // Asking again would end in the same way.
+        (AllowedReaders::Secret(_), None) if row.approvals.is_empty() => {
+            let message = msg!("secret-needs-approved-act", request = row.id, item = id);
+            refuse!(GrantEnded, Rule::B10, message, msg!("hint-request-act-with-approval"))
+        }
         (AllowedReaders::Secret(since), _) if row.approvals.is_empty() || unknown == Some(since) => {
             Err(grant_predates_secret_refusal(row, id, since).into())
         }

@@ -117,6 +117,18 @@ fn a_restriction_reaches_copies_that_come_before_and_after_it_and_hides_their_wo
 }
 
 #[test]
+fn a_secret_is_not_asked_for_again_under_an_act_that_nobody_approves() {
+    let mut cluster = crate::days::cluster_after_day_of_filming(&crate::days::NEIQIU);
+    restrict_as_legal(&mut cluster, 1, SuspectedSecret, "疑似");
+    let asking =
+        crate::fixture::submit_command(strongroom_profile::acts::RequestAct::Copy, &[1], &[("reason", "审查")]);
+    let request = cluster.submit_request("legal", asking);
+    let refusal = cluster.apply_as("keeper", derived::copy_out_command(1, request)).expect_err("a secret");
+    let remedy = refusal.remedy.render_english();
+    assert!(remedy.contains("needs an approval") && !remedy.contains("submit another"), "{refusal:?}");
+}
+
+#[test]
 fn a_secret_in_a_clip_closes_the_film_until_an_office_releases_that() {
     let mut cluster = derived::cluster_with_derived_items();
     let record = restrict_as_legal(&mut cluster, 7, SuspectedSecret, "字幕涉密");
