@@ -26,8 +26,8 @@ use crate::{
 /// Beginnings of sessions that show footage or hand it out, newest first: the key is [`newest_first_key`] of the record.
 pub const USES: Table<u64, ()> = Table::new(110, "uses");
 
-/// Where a restricted item was recorded, and by whom, are among its words.
-const RESTRICTED_FIELDS: [&str; 3] = ["place", "officers", RECORDER];
+/// The fields of a form that are among a restricted item's words: where and by whom it was recorded, and what it holds.
+pub const RESTRICTED_FIELDS: [&str; 5] = ["place", "officers", RECORDER, "transcript", "purpose_of_proof"];
 
 /// One session, as a line of a register tells it.
 pub struct RegisteredUse<'a> {

@@ -442,7 +442,7 @@ fn list_item_records(look: &ReadContext<'_>, id: ItemId) -> Result<ListItemRecor
         let are_last = found.len() < limits::PAGE_ROWS_MAX;
         for (key, ()) in found {
             let seq = RecordSeq(u64::from_be_bytes(key_suffix(&RECORDS_BY_ITEM, &key)?));
-            let mut message = record::read_as_wire_without_hidden_reason(look, seq)?;
+            let mut message = record::read_as_wire_without_hidden_texts(look, seq)?;
             after = Some(key);
             // Previews would bury the rest of the history.
             if message.act == Act::SessionRead.name() && message.result == "done" {

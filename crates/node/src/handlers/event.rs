@@ -64,7 +64,7 @@ fn audit_event(look: &ReadContext<'_>, seq: RecordSeq) -> Result<Event, Stop> {
     let record = strongroom_proto::catalog::Record {
         record: Bytes::new(),
         salt: Bytes::new(),
-        ..record::read_as_wire_without_hidden_reason(look, seq)?
+        ..record::read_as_wire_without_hidden_texts(look, seq)?
     };
     Ok(Event { kind: "record".to_owned(), audited: Some(record), ..Event::default() })
 }

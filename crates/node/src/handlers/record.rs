@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 
 use strongroom_custody::request::session::{SESSIONS, SessionRow};
+use strongroom_custody::request::uses::RESTRICTED_FIELDS;
 use strongroom_custody::{Record, RecordedActor, Value, base::record::Fact, keeping};
 use strongroom_ledger::tree::{self, StoredRecord};
+use strongroom_profile::words::NOT_SHOWN;
 use strongroom_proto::catalog;
 use strongroom_types::{SessionId, states::Class};
 
@@ -33,6 +35,31 @@ pub(super) fn redact_restricted_facts(
         }
     }
     Ok(had_query)
+}
+
+/// Withholds what a form says of a restricted item, as the register does. A typed value may be about any item of the
+/// record, so it is withheld in the history of the others too. Returns whether it withheld anything.
+pub(super) fn redact_restricted_fields(
+    look: &ReadContext<'_>,
+    record: &Record,
+    facts: &mut BTreeMap<String, String>,
+) -> Result<bool, RowError> {
+    let Some(form) = facts.get_mut(Fact::Form.name()) else { return Ok(false) };
+    let withhold = |line: &str| match line.split_once('=') {
+        Some((name, _)) if RESTRICTED_FIELDS.contains(&name) => format!("{name}={NOT_SHOWN}"),
+        Some(_) | None => line.to_owned(),
+    };
+    let withheld = form.split('\n').map(withhold).collect::<Vec<_>>().join("\n");
+    if withheld == *form || keeping::may_see_restricted_text(&look.principal) {
+        return Ok(false);
+    }
+    for item in &record.items {
+        if keeping::protection_in_effect(look.rows, *item)?.is_text_hidden() {
+            *form = withheld;
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Removes the reason from the facts of a record about a restriction or a state secret, unless the caller may read it on the item.
@@ -115,14 +142,16 @@ pub(super) fn read_as_wire(rows: &dyn Rows, seq: RecordSeq) -> Result<catalog::R
     Ok(to_wire(seq, stored, &record))
 }
 
-/// The same without a restriction's reason that the caller may not read, and then without the bytes, which hold it too.
-pub(super) fn read_as_wire_without_hidden_reason(
+/// The same without the reason and the typed fields that the caller may not read, and then without the bytes, which hold them too.
+pub(super) fn read_as_wire_without_hidden_texts(
     look: &ReadContext<'_>,
     seq: RecordSeq,
 ) -> Result<catalog::Record, Stop> {
     let Some((stored, record)) = read(look.rows, seq)? else { return Ok(erased_to_wire(seq)) };
     let mut message = to_wire(seq, stored, &record);
-    if redact_restriction_reason(look, &record, &mut message.facts)? {
+    let had_reason = redact_restriction_reason(look, &record, &mut message.facts)?;
+    let had_fields = redact_restricted_fields(look, &record, &mut message.facts)?;
+    if had_reason || had_fields {
         (message.record, message.salt) = (Bytes::new(), Bytes::new());
     }
     Ok(message)

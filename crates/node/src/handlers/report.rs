@@ -338,6 +338,7 @@ fn record_to_trail_step(look: &ReadContext<'_>, seq: RecordSeq, record: &Record)
     facts.extend(record::message_facts(record).map(|(name, message)| (name, message.render_english())));
     record::redact_restricted_facts(look, &record.items, &mut facts)?;
     record::redact_restriction_reason(look, record, &mut facts)?;
+    record::redact_restricted_fields(look, record, &mut facts)?;
     let mut facts_typed = record::message_facts_to_wire(record);
     record::mask_refusal(look, &mut facts, &mut facts_typed);
     // A form is split into one fact per field.

@@ -239,6 +239,34 @@ fn the_basis_of_a_state_secret_reaches_only_those_who_read_restricted_items() {
     }
 }
 
+#[test]
+fn what_is_typed_at_the_hand_out_of_a_restricted_film_reaches_only_those_who_read_its_words() {
+    let profile = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../profiles/qidong-chengguan.toml");
+    let cluster = Cluster::start_new(crate::BINARY, Shape { profile: Some(profile), ..Shape::three_nodes() });
+    let run = |line: &str| cluster.run_for_json(&line.split_whitespace().collect::<Vec<_>>()).to_string();
+    let [film, other] = ["film", "other"].map(|name| cluster.ingest_bytes(name, name.as_bytes()).1);
+    let [film, other] = [&film, &other].map(|sealed| sealed["item"].as_str().expect("an id"));
+    run(&format!("--as legal request submit --act copy --item {film} --item {other} --reason 附卷"));
+    run("--as unit-head request approve REQ-1");
+    let hidden = ["officers=秘甲", "recorder=秘乙", "place=秘地", "purpose_of_proof=秘事", "transcript=秘话"];
+    let fields = [&hidden[..], &["brand_model=X9", "production_method=复制", "format=MP4"]].concat().join(" --field ");
+    run(&format!("--as u1-keeper copy-out REQ-1 --to {} --field {fields}", cluster.scratch_path("out").display()));
+    run(&format!("--as legal item restrict {film} --kind suspected-secret --reason 涉密"));
+
+    let readings = [
+        format!("item history {film}"),
+        format!("item history {other}"),
+        format!("trail item {film}"),
+        "trail person u1-keeper".to_owned(),
+        "register uses --unit U1".to_owned(),
+    ];
+    for reading in readings {
+        assert!(run(&format!("--as legal {reading}")).contains("秘话"), "{reading}");
+        let told = run(&format!("--as inspector {reading}"));
+        assert!(!told.contains('秘') && !told.contains(&hex::encode("秘")), "{reading}: {told}");
+    }
+}
+
 fn a_reason_reaches_only_those_who_read_restricted_items(world: &World, film: &str, reason: &str) {
     for (reader, may_read) in [("legal", true), ("unit-head", false), ("inspector", false)] {
         for command in ["item show", "item history", "trail item"] {
