@@ -108,6 +108,7 @@
 //! - The refusal of a colleague's recording, and that of an approval which is not needed any more, give their real causes.
 //! - A refusal names a targeted inspection with one `#`.
 //! - The `usb-` before a serial number counts in any case and width.
+//! - A moved camera's companion takes the unit of its film, also if it has no time and its sender names no film.
 //! - A removal names no station and no device for the copy of an item that no device recorded.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.
@@ -354,6 +355,12 @@ impl Rules {
     /// Whether a camera's seal reaches footage that is filed under the camera later.
     #[must_use]
     pub const fn applies_camera_seal_to_later_footage(self) -> bool {
+        self.0 >= 7
+    }
+
+    /// Whether a companion takes the unit of its film also if only its name and its arrival tie the two.
+    #[must_use]
+    pub const fn files_unannounced_companions_with_film(self) -> bool {
         self.0 >= 7
     }
 

@@ -17,10 +17,11 @@ use strongroom_types::{
 };
 
 use crate::{
+    base::rules::Rules,
     field::{
         activity,
         device::{DEVICE_ENTRIES, row::DeviceEvent, units::Camera},
-        unassigned, undated,
+        ties, unassigned, undated,
     },
     item::{Description, ITEMS, ItemRow, companion, derived, trace},
     registers::unit,
@@ -59,6 +60,12 @@ pub(crate) fn unit_of_new_original(
     let today = camera.unit_at(rows, now)?;
     if !about.is_from_old_store() && camera.past_and_present_units().all(|unit| *unit == today) {
         return Ok(Some(today));
+    }
+    // A log often has no time of its own, and its sender need not say that it is a companion.
+    if Rules::read(rows)?.files_unannounced_companions_with_film()
+        && let Some(film) = ties::find_film_of_new_original(rows, about, now)?
+    {
+        return Ok(Some(film.description.unit));
     }
     unit_at_time(
         rows,

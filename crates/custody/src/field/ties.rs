@@ -9,7 +9,7 @@ mod aliases;
 use std::collections::BTreeSet;
 
 use strongroom_types::{
-    DeviceId, ItemId,
+    DeviceId, ItemId, UnixMillis,
     rows::{RowError, Rows},
 };
 
@@ -35,6 +35,24 @@ pub(crate) fn index_and_link_item(rows: &mut dyn Rows, id: ItemId, item: &ItemRo
     }
     let aliases = Aliases::from_stored_item(rows, id, item)?;
     link_to_same_named_items(rows, &aliases)
+}
+
+/// The film that an original which arrives now will be tied to as a companion. Of several it is the last that came, because
+/// a camera uses its names again.
+pub(crate) fn find_film_of_new_original(
+    rows: &dyn Rows,
+    about: &Description,
+    now: UnixMillis,
+) -> Result<Option<ItemRow>, RowError> {
+    let aliases = Aliases::from_new_original(rows, about, now)?;
+    if about.derived.is_some() || !aliases.may_be_of_kind(Kind::Companion, &about.file_name) {
+        return Ok(None);
+    }
+    let mut films = Vec::new();
+    for film in find_same_named_items(rows, (&aliases, &about.file_name), Kind::Companion, Kind::Film)? {
+        films.extend(ITEMS.read(rows, &film)?);
+    }
+    Ok(films.into_iter().max_by_key(|film| film.seq))
 }
 
 /// Adds what a sender says, at the seal or when the same bytes come again: that the item is a companion, and of which film.

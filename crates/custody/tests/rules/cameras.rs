@@ -387,3 +387,22 @@ fn the_custodian_is_told_of_three_dark_films_in_a_row_until_a_good_one_comes_or_
     cluster.pass_time_and_tick(8 * DAY);
     assert_eq!(inboxes::people_with_entry_kind(&cluster, Kind::TryCamera), "");
 }
+
+#[test]
+fn a_log_without_a_time_follows_its_film_into_the_cameras_former_unit() {
+    for (facts, rules, expected) in [(true, 7, "U1"), (false, 7, "U1"), (false, 6, "U2")] {
+        let mut cluster = cluster_with_unit_staff();
+        VERSION.write(&mut cluster.rows, &(), &rules);
+        let recorded = cluster.wall;
+        cluster.pass_time_and_tick(5 * DAY);
+        cluster.apply_ok("custodian", move_camera_command("U2"));
+        cluster.pass_time_and_tick(MINUTE);
+        let mut log = companion_log_seal(2, 1, UnixMillis(0));
+        if !facts {
+            log.open.description.facts = None;
+        }
+        cluster.apply_ok("station", film_seal(1, recorded).into());
+        cluster.apply_ok("station", log.into());
+        assert_eq!([1, 2].map(|number| unit_of_item(&cluster, number)), ["U1", expected], "{facts} {rules}");
+    }
+}

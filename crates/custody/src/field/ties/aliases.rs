@@ -12,7 +12,7 @@ use crate::{
     base::record::Fact,
     field::{activity, device::numbers},
     item::{
-        DEVICE_TIME_MIN, ItemRow,
+        DEVICE_TIME_MIN, Description, ItemRow,
         companion::{APART_MS_MAX, Kind, Shelf, common_stem, file_stem},
         derived,
         ending::Ending,
@@ -63,6 +63,23 @@ impl Aliases {
             aliases.add_span(span.map(|at| times.corrected_time(at)));
         }
         times.earlier.iter().for_each(|(_, span)| aliases.add_span(*span));
+        Ok(aliases)
+    }
+
+    /// An original that arrives now, and has no id yet.
+    pub(super) fn from_new_original(rows: &dyn Rows, about: &Description, now: UnixMillis) -> Result<Self, RowError> {
+        let mut aliases = Self {
+            item: ItemId::new([0; 16]),
+            cameras: BTreeSet::new(),
+            names: BTreeSet::from([about.file_name.clone()]),
+            is_called_companion: about.is_companion(),
+            has_named_film: derived::film_named_by_companion(about).is_some(),
+            unit: about.unit.clone(),
+            spans: BTreeMap::from([(about.recorded_start, about.recorded_end)]),
+            arrived_at: now,
+            came_again_at: None,
+        };
+        aliases.add_camera(rows, &about.device)?;
         Ok(aliases)
     }
 
