@@ -198,6 +198,14 @@ def test_nothing_of_a_suspected_secret_is_sent(is_lost, cluster, camera, liar_to
     assert set(liar.calls) == {"ListRoster"}
 
 
+def test_a_film_is_sent_before_its_log_and_the_results_keep_their_order(camera):
+    camera.record(100, "a.gps")
+    camera.record(1000, "a.mp4")
+    log, film = (json.loads(camera.receipt(item)) for item in camera.take())
+    assert (log["file_name"], film["file_name"]) == ("a.gps", "a.mp4")
+    assert film["sealed_at"] < log["sealed_at"]
+
+
 def test_the_docks_own_receipts_are_not_taken_for_footage(cluster, camera):
     camera.record(1000)
     [item] = camera.take()

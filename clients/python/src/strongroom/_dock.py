@@ -52,7 +52,8 @@ class Dock:
             # The footage of a camera that is not registered is still kept, in quarantine.
             failures.append(refusal)
         is_entered = not failures
-        for path, recording in card.items():
+        # A companion takes its unit from its film, so films go first.
+        for path, recording in sorted(card.items(), key=lambda entry: not _recording.is_footage(entry[1])):
             try:
                 source = Source(path)
                 docking._stored.append((source, self._upload(device, recording, source)))
@@ -67,6 +68,8 @@ class Dock:
                 if reason == "PRINCIPAL_REVOKED":
                     break
         if not failures:
+            places = {path: place for place, path in enumerate(card)}
+            docking._stored.sort(key=lambda stored: places[stored[0].path])
             return docking
         if is_entered:
             # The caller needs the first failure, and the next docking brings the register up to date.

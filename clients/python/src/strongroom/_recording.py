@@ -37,11 +37,20 @@ class Recording:
             raise ValueError(f"{self.path} has an end but no start: give both, only the start, or neither")
 
 
+def is_footage(recording: Recording) -> bool:
+    """Whether it is a film, a sound or a photo, and so cannot be another file's companion."""
+    return (recording.media_type or media_type_by_name(Path(recording.path))) in ENDINGS
+
+
+def media_type_by_name(path: Path) -> str:
+    return next((kind for kind, endings in ENDINGS.items() if path.suffix.lower() in endings), "")
+
+
 def describe(recording: Recording, device: str, unit: str, size_bytes: int) -> OriginalDescription:
     path = Path(recording.path)
     name_bytes = os.fsencode(path.name)
     name = readable(name_bytes)
-    by_name = next((kind for kind, endings in ENDINGS.items() if path.suffix.lower() in endings), "")
+    by_name = media_type_by_name(path)
     media_type = recording.media_type or by_name
     # The cluster takes 0 for a time that cannot be true, and an end at the start for an unknown length.
     start_ms = unix_ms(recording.start) if recording.start else 0

@@ -4,6 +4,8 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -50,7 +52,10 @@ public final class Dock {
             first = refusal;
         }
         boolean isEntered = first == null;
-        for (Recording recording : card.values()) {
+        // A companion takes its unit from its film, so films go first.
+        List<Recording> inTurn = new ArrayList<>(card.values());
+        inTurn.sort(Comparator.comparing(recording -> !recording.isFootage()));
+        for (Recording recording : inTurn) {
             Source source = null;
             try {
                 source = new Source(recording.path);
@@ -73,6 +78,7 @@ public final class Dock {
             }
         }
         if (first == null) {
+            docking.putInOrder(card.keySet());
             return docking;
         }
         if (isEntered) {

@@ -160,4 +160,16 @@ public final class Docking {
             this.itemIds = itemIds;
         }
     }
+
+    /** Has the results follow the order in which the caller gave the files. */
+    void putInOrder(Iterable<Path> paths) {
+        Map<Path, Source> sources = new LinkedHashMap<>();
+        stored.keySet().forEach(source -> sources.put(source.path, source));
+        for (Path path : paths) {
+            Source source = sources.get(path);
+            if (source != null) {
+                stored.put(source, stored.remove(source));
+            }
+        }
+    }
 }

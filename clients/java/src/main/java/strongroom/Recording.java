@@ -53,6 +53,11 @@ public final class Recording {
         return this;
     }
 
+    /** Whether it is a film, a sound or a photo, and so cannot be another file's companion. */
+    boolean isFootage() {
+        return original.path("mediaType").asText().matches("video|audio|photo");
+    }
+
     ObjectNode describe(String device, String unit, long sizeBytes) {
         ObjectNode described = original.deepCopy().put("deviceId", device).put("unitId", unit);
         if (sizeBytes == 0 && original.path("mediaType").asText().matches("video|audio")) {
