@@ -39,8 +39,8 @@ pub(crate) struct Text {
     /// The earliest and the latest deadline for the footage that the text allows.
     brought_in_by: [UnixMillis; 2],
     labelled_by: Option<UnixMillis>,
-    /// The tasks on the next morning, if the camera stayed with its officer and one more film has no labels.
-    tasks: &'static [Kind],
+    /// Each task of the next morning with whose it is, if the camera stayed with its officer and one more film has no labels.
+    tasks: &'static [(&'static str, Kind)],
     /// None where the text names nobody who approves.
     viewing: Option<Viewing>,
 }
@@ -54,13 +54,21 @@ struct Viewing {
 
 const FOR_A_COURT: Viewing = Viewing { form: &JUDICIAL, requester: "legal", approvers: &["head"], executor: "keeper" };
 
+/// The officer labels. The custodians of the unit and of the agency keep the footage, and so hear of a film that is in no visit.
+const LABELLING: &[(&str, Kind)] = &[
+    ("recorder", Kind::LabelActivity),
+    ("recorder", Kind::LabelItems),
+    ("keeper", Kind::LabelItems),
+    ("custodian", Kind::LabelItems),
+];
+
 /// 第十九条 当天, 第二十条 摄录内容, 第二十一条 6个月, 第二十五条 局主要领导.
 const QIDONG: Text = Text {
     profile: include_str!("../../../../profiles/qidong-chengguan.toml"),
     months_kept: Some(6),
     brought_in_by: [MIDNIGHT; 2],
     labelled_by: None,
-    tasks: &[Kind::LabelActivity, Kind::LabelItems],
+    tasks: LABELLING,
     viewing: Some(FOR_A_COURT),
 };
 
@@ -70,7 +78,7 @@ pub(crate) const NEIQIU: Text = Text {
     months_kept: None,
     brought_in_by: [A_DAY_LATER; 2],
     labelled_by: None,
-    tasks: &[Kind::CollectDevice],
+    tasks: &[("keeper", Kind::CollectDevice), ("custodian", Kind::CollectDevice)],
     viewing: Some(FOR_A_COURT),
 };
 
@@ -105,7 +113,7 @@ const TEXTS: [Text; 5] = [
         months_kept: Some(12),
         brought_in_by: [A_DAY_LATER, UnixMillis(MIDNIGHT.0 + DAY)],
         labelled_by: Some(UnixMillis(ENDED.0 + 2 * DAY)),
-        tasks: &[Kind::LabelActivity, Kind::LabelItems],
+        tasks: LABELLING,
         viewing: Some(Viewing {
             form: &[("reason", "案件"), ("applicant_unit", "U1 中队")],
             requester: "legal",
@@ -190,9 +198,10 @@ fn the_tasks_of_a_day_are_those_that_its_own_regulation_asks_for() {
         cluster.apply_ok("station", alone.into());
         cluster.pass_time_and_tick(DAY);
         let people = Role::ALL.into_iter().map(Role::name).chain(["keeper"]);
-        let entries = people.flat_map(|name| inboxes::inbox_of(&cluster, name).entries);
-        let tasks: BTreeSet<_> = entries.map(|entry| entry.kind.name()).collect();
-        assert_eq!(tasks, text.tasks.iter().map(|kind| kind.name()).collect(), "text {index}");
+        let tasks_of =
+            |name| inboxes::inbox_of(&cluster, name).entries.into_iter().map(move |it| (name, it.kind.name()));
+        let tasks: BTreeSet<_> = people.flat_map(tasks_of).collect();
+        assert_eq!(tasks, text.tasks.iter().map(|(name, kind)| (*name, kind.name())).collect(), "text {index}");
     }
 }
 

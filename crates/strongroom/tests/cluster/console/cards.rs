@@ -23,7 +23,7 @@ const VISITS: [(&str, u32); 3] = [("鑫禾餐饮店", 4), ("永康药房", 3), (
 fn no_page_of_a_clerk_shows_an_id_or_the_name_of_a_cameras_file() {
     let profile = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../profiles/qidong-chengguan.toml");
     let world = World::up_with_profile_and_options(Some(profile), &[]);
-    let films = ingest_nine_films(&world);
+    let films = ingest_nine_films(&world, "site_inspection");
     create_sample_matters(&world, &films);
     let mut seen = BTreeSet::new();
     let mut faults: BTreeSet<_> = CLERKS
@@ -75,11 +75,36 @@ fn no_page_of_a_clerk_shows_an_id_or_the_name_of_a_cameras_file() {
     }
 }
 
+/// Xiamen's regulation names films itself, and its pages have that name beside the card's.
+#[test]
+fn no_page_of_a_clerk_shows_an_id_under_a_regulation_that_names_films() {
+    let profile = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../profiles/xiamen-chengguan.toml");
+    let world = World::up_with_profile_and_options(Some(profile), &[]);
+    let films = ingest_nine_films(&world, "patrol_inspection");
+    run_cli_json(&world, "--as legal case open C-1 --unit U1 --title 占道经营案");
+    run_cli_json(&world, &format!("--as legal case bind C-1 --item {} --item {}", films[0], films[1]));
+    run_cli_json(&world, "--as legal request submit --act copy --case C-1 --reason 附卷");
+    let mut seen = BTreeSet::new();
+    let faults: BTreeSet<_> = ["recorder", "legal", "approver"]
+        .iter()
+        .flat_map(|who| crawl_for_internal_terms(&world.logged_in_visitor(who), "/", "/", &mut seen))
+        .collect();
+    assert_eq!(faults, BTreeSet::new());
+    for screen in ["/items/1", "/case/1", "/requests/1/approve"] {
+        assert!(seen.contains(&screen_name_of_address(screen)), "nobody came to {screen}");
+    }
+    // The films lack the label that this regulation asks of each visit's officer.
+    let inbox = world.logged_in_visitor("recorder").get("/");
+    let html = inbox.assert_says("补全活动的标注").html();
+    let task = html.split("<li data-row").find(|row| row.contains("补全活动的标注")).expect("its row");
+    assert!(VISITS.iter().any(|(party, _)| task.contains(party)), "{task}");
+}
+
 fn run_cli_json(world: &World, line: &str) -> Value {
     world.cluster.run_for_json(&line.split_whitespace().collect::<Vec<_>>())
 }
 
-fn ingest_nine_films(world: &World) -> Vec<String> {
+fn ingest_nine_films(world: &World, kind: &str) -> Vec<String> {
     run_cli_json(world, "--as custodian device add A1001 --unit U1 --type bwc");
     let now: strongroom_types::UnixMillis = run_cli_json(world, "--as legal principal whoami")["now"]
         .as_str()
@@ -88,8 +113,7 @@ fn ingest_nine_films(world: &World) -> Vec<String> {
     let day = now.plus_ms(-86_400_000).to_string()[..10].to_owned();
     let mut films = Vec::new();
     for (hour, (party, count)) in (10..).zip(VISITS) {
-        let about =
-            format!("--kind site_inspection --party {party} --matter 占道经营 --place 江北路 --officer recorder:3201");
+        let about = format!("--kind {kind} --party {party} --matter 占道经营 --place 江北路 --officer recorder:3201");
         run_cli_json(
             world,
             &format!("--as recorder activity open A-{hour} --unit U1 {about} --started {day}T{hour}:00"),
@@ -246,7 +270,10 @@ fn crawl_for_internal_terms(
         }
         let page = visitor.get(&link);
         if page.header("content-type").starts_with("text/html") {
-            seen.insert(screen_name_of_address(&page.path));
+            assert!(page.status != 404 && page.status < 500, "{} at {link}", page.status);
+            if page.status == 200 {
+                seen.insert(screen_name_of_address(&page.path));
+            }
             faults.extend(
                 find_internal_ids(&visible_text(&page))
                     .map(|word| format!("{}: {word}", screen_name_of_address(&page.path))),
