@@ -52,6 +52,7 @@ class Dock:
             # The footage of a camera that is not registered is still kept, in quarantine.
             failures.append(refusal)
         is_entered = not failures
+        not_taken: dict[Path, Exception] = {}
         # A companion takes its unit from its film, so films go first.
         for path, recording in sorted(card.items(), key=lambda entry: not _recording.is_footage(entry[1])):
             try:
@@ -63,13 +64,17 @@ class Dock:
                     docking.gone.append(path)
                     docking._secrets += [source] if reason == "REMOVED" else []
                     continue
-                failures.append(error)
-                failures[0].add_note(f"not taken: {path}: {error}")
+                not_taken[path] = error
                 if reason == "PRINCIPAL_REVOKED":
                     break
+        # Results and errors follow the order in which the caller gave the files.
+        places = {path: place for place, path in enumerate(card)}
+        docking._stored.sort(key=lambda stored: places[stored[0].path])
+        docking.gone.sort(key=lambda path: places[path])
+        for path in sorted(not_taken, key=lambda path: places[path]):
+            failures.append(not_taken[path])
+            failures[0].add_note(f"not taken: {path}: {not_taken[path]}")
         if not failures:
-            places = {path: place for place, path in enumerate(card)}
-            docking._stored.sort(key=lambda stored: places[stored[0].path])
             return docking
         if is_entered:
             # The caller needs the first failure, and the next docking brings the register up to date.

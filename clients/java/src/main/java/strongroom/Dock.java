@@ -52,6 +52,7 @@ public final class Dock {
             first = refusal;
         }
         boolean isEntered = first == null;
+        Map<Path, IOException> notTaken = new LinkedHashMap<>();
         // A companion takes its unit from its film, so films go first.
         List<Recording> inTurn = new ArrayList<>(card.values());
         inTurn.sort(Comparator.comparing(recording -> !recording.isFootage()));
@@ -70,15 +71,22 @@ public final class Dock {
                     }
                     continue;
                 }
-                first = first == null ? failure : first;
-                first.addSuppressed(new IOException("not taken: " + recording.path + ": " + failure));
+                notTaken.put(recording.path, failure);
                 if (RefusedException.is(failure, "PRINCIPAL_REVOKED")) {
                     break;
                 }
             }
         }
+        // Results and exceptions follow the order in which the caller gave the files.
+        docking.putInOrder(card.keySet());
+        for (Path path : card.keySet()) {
+            IOException failure = notTaken.get(path);
+            if (failure != null) {
+                first = first == null ? failure : first;
+                first.addSuppressed(new IOException("not taken: " + path + ": " + failure));
+            }
+        }
         if (first == null) {
-            docking.putInOrder(card.keySet());
             return docking;
         }
         if (isEntered) {

@@ -169,6 +169,8 @@ public final class Docking {
             Source source = sources.get(path);
             if (source != null) {
                 stored.put(source, stored.remove(source));
+            } else if (gone.remove(path)) {
+                gone.add(path);
             }
         }
     }
