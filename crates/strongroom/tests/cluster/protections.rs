@@ -249,7 +249,7 @@ fn what_is_typed_at_the_hand_out_of_a_restricted_film_reaches_only_those_who_rea
     run(&format!("--as legal request submit --act copy --item {film} --item {other} --reason 附卷"));
     run("--as unit-head request approve REQ-1");
     let hidden = ["officers=秘甲", "recorder=秘乙", "place=秘地", "purpose_of_proof=秘事", "transcript=秘话"];
-    let fields = [&hidden[..], &["brand_model=X9", "production_method=复制", "format=MP4"]].concat().join(" --field ");
+    let fields = [&hidden[..], &["production_method=复制", "format=MP4"]].concat().join(" --field ");
     run(&format!("--as u1-keeper copy-out REQ-1 --to {} --field {fields}", cluster.scratch_path("out").display()));
     run(&format!("--as legal item restrict {film} --kind suspected-secret --reason 涉密"));
 
