@@ -198,6 +198,15 @@ def test_nothing_of_a_suspected_secret_is_sent(is_lost, cluster, camera, liar_to
     assert set(liar.calls) == {"ListRoster"}
 
 
+def test_a_camera_that_is_sealed_after_the_upload_keeps_its_card(cluster, library, camera):
+    camera.record(1000)
+    camera.take()
+    cluster.run("--as custodian secret seal-device --envelope 1 --found-by recorder --reason seen", camera.device)
+    with pytest.raises(Failure, match="KeepCard: .*secrecy office"):
+        library.do("clear")
+    camera.assert_kept()
+
+
 def test_a_film_is_sent_before_its_log_and_the_results_keep_their_order(camera):
     camera.record(100, "a.gps")
     camera.record(1000, "a.mp4")

@@ -44,7 +44,7 @@ class Dock:
         for path in card:
             self._refuse_own_file(path)
         device, at_ms = _roster.look_up(self._nodes, self._unit, device)
-        docking = Docking(self._nodes, device, len(card), at_ms)
+        docking = Docking(self._nodes, self._unit, device, len(card), at_ms)
         failures: list[Exception] = []
         try:
             docking._enter(clock_offset_ms)
@@ -108,8 +108,9 @@ class Docking:
     is asked to include the removed secrets.
     """
 
-    def __init__(self, nodes: Nodes, device: str, count: int, at_ms: int) -> None:
+    def __init__(self, nodes: Nodes, unit: str, device: str, count: int, at_ms: int) -> None:
         self.gone: list[Path] = []
+        self._unit = unit
         self._nodes, self._device, self._count = nodes, device, count
         self._id, self._at_ms = uuid.uuid4().hex, at_ms
         self._stored: list[tuple[Source, Receipt]] = []
@@ -167,7 +168,13 @@ class Docking:
         for first in range(0, len(item_ids), BATCH_ITEMS_MAX):
             items = item_ids[first : first + BATCH_ITEMS_MAX]
             clearing = station.ClearDeviceRequest(device_id=self._device, docking_id=self._id, item_ids=items)
-            self._nodes.call(clearing, station.ClearDeviceResponse)
+            try:
+                self._nodes.call(clearing, station.ClearDeviceResponse)
+            except Refused as refusal:
+                if refusal.reason == "WRONG_STATE":
+                    # The camera may have been sealed since `take`, which this raises as `KeepCard`.
+                    _roster.look_up(self._nodes, self._unit, self._device)
+                raise
 
     def finish(self, deleted: int) -> None:
         """Records the end of the docking, and how many files the dock has deleted."""

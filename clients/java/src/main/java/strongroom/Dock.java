@@ -43,7 +43,7 @@ public final class Dock {
         recordings.forEach(recording -> card.put(recording.path, recording));
         card.keySet().forEach(this::refuseOwnFile);
         Camera camera = new Camera(nodes, unit, device);
-        Docking docking = new Docking(nodes, camera, card.size());
+        Docking docking = new Docking(nodes, unit, camera, card.size());
         IOException first = null;
         try {
             docking.enter(clockOffset);

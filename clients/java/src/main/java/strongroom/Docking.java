@@ -24,6 +24,7 @@ public final class Docking {
     final List<Path> gone = new ArrayList<>();
     final List<Source> secrets = new ArrayList<>();
     private final Nodes nodes;
+    private final String unit;
     private final String device;
     private final int count;
     private boolean includesSecrets;
@@ -32,8 +33,9 @@ public final class Docking {
     private final String id = Nodes.newKey();
     private final long atMs;
 
-    Docking(Nodes nodes, Camera camera, int count) {
+    Docking(Nodes nodes, String unit, Camera camera, int count) {
         this.nodes = nodes;
+        this.unit = unit;
         this.device = camera.device;
         this.atMs = camera.seenAtMs;
         this.count = count;
@@ -118,7 +120,15 @@ public final class Docking {
             ObjectNode clearing = command();
             ArrayNode items = clearing.putArray("itemIds");
             itemIds.stream().skip(first).limit(BATCH_ITEMS_MAX).forEach(item -> items.add(item.bytes()));
-            nodes.call(SERVICE + "ClearDevice", clearing);
+            try {
+                nodes.call(SERVICE + "ClearDevice", clearing);
+            } catch (RefusedException refusal) {
+                if (RefusedException.is(refusal, "WRONG_STATE")) {
+                    // The camera may have been sealed since take, which this throws as KeepCardException.
+                    new Camera(nodes, unit, device);
+                }
+                throw refusal;
+            }
         }
     }
 
