@@ -387,6 +387,11 @@ async fn build_item_rows(
                 row.insert(name.to_owned(), label.clone());
             }
         }
+        // Without its party, a film that has no content would be called unlabelled beside its own matter.
+        if hit.matter.is_empty() {
+            let matter = first_filled(&row, &["matter", "record_item"]).to_owned();
+            row.insert("title_without_party".to_owned(), printed_title(&item, &Hit { matter, ..Hit::default() }));
+        }
         for (name, column) in [("complete", "review_complete"), ("standard", "review_standard"), ("remark", "remark")] {
             let verdict =
                 case.and_then(|case| item.labels.get(&verdict_label_name_for_case(&format!("{VERDICT}{name}"), case)));

@@ -411,6 +411,11 @@ fn check_forms_of_restricted_film(office: &Office) {
     let line = format!("disc-record {} --as unit-head --field place=解放路", expect_json_string(&asked["request"]));
     let shown = pdf_text_without_spaces(&office.fill_form_and_assert_text(&line, "案号C-7"));
     assert_eq!(shown.matches("解放路").count(), 1, "the restricted film has a place of its own: {shown}");
+
+    office.run_for_json(&format!("item label {other} record_item=现场检查"));
+    let slip = format!("retrieval-slip {} --draft --as unit-head", expect_json_string(&asked["request"]));
+    let shown = pdf_text_without_spaces(&office.fill_form_and_assert_text(&slip, "现场检查"));
+    assert!(!shown.contains("未标注"), "{shown}");
 }
 
 fn check_revoked_approver_forms(office: &Office) {
