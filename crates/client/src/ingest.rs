@@ -340,7 +340,7 @@ impl Ingest<'_> {
     /// Whether a known original comes with a mark, label, activity or name that the cluster may not have heard of. A
     /// takeover compares with the old store by itself.
     async fn has_unreported_claims(&self, name: &EntryName, known: &IngestedItem) -> Result<bool, IngestError> {
-        let mut news = self.claim_digests();
+        let mut news = self.hash_claims_that_keep_footage();
         if let Some(activity) = &known.sealed_as.activity {
             news.remove(&station::activity_claim_digest(activity));
         }
@@ -350,8 +350,8 @@ impl Ingest<'_> {
         Ok(!matches!(self.read_state_entry(name).await?, Some(Entry::Sealed(sealed)) if sealed.said.is_superset(&news)))
     }
 
-    fn claim_digests(&self) -> BTreeSet<String> {
-        station::claim_digests(self.original)
+    fn hash_claims_that_keep_footage(&self) -> BTreeSet<String> {
+        station::hash_claims_that_keep_footage(self.original)
     }
 
     fn is_from_takeover(&self) -> bool {
@@ -566,7 +566,7 @@ impl Ingest<'_> {
             }
             outcome => outcome,
         }?;
-        self.write_sealed_entry(name, &done, self.claim_digests()).await?;
+        self.write_sealed_entry(name, &done, self.hash_claims_that_keep_footage()).await?;
         Ok(done)
     }
 

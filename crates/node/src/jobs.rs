@@ -141,7 +141,7 @@ pub(crate) fn start_all(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: 
     jobs.spawn("rotation", rotation::run(Arc::clone(node), config.clone()));
     jobs.spawn("upgrade", upgrade::follow_upgrade_and_export_gauges(Arc::clone(node), has_joined));
     jobs.spawn("gauges", gauges::run(Arc::clone(node)));
-    jobs.spawn("samples", samples::run(Arc::clone(node)));
+    jobs.spawn("samples", samples::keep_sampling_metrics(Arc::clone(node)));
     jobs.spawn("certificates", certificates::keep_renewing_and_reporting_cas(Arc::clone(node)));
     jobs.spawn("serving", serving::keep_reporting_readiness(Arc::clone(node), health));
     jobs.spawn_finite("checkpoints", Arc::clone(&node.catalog).run_checkpoint_publisher(jobs.stop_signal()));

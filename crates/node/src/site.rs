@@ -75,7 +75,7 @@ pub(crate) trait Disks: DiskKeeper {
     async fn follow(&self, disk: DiskId, proof: CheckpointProof) -> Result<(), PermitError>;
 
     /// Has a disk verify a change of the voters, and trust the new ones.
-    async fn succeed(&self, disk: DiskId, change: VoterChangeProof) -> Result<(), PermitError>;
+    async fn trust_new_voters(&self, disk: DiskId, change: VoterChangeProof) -> Result<(), PermitError>;
 
     /// Has a disk verify a permit, and erase what it names.
     async fn erase_proved(&self, disk: DiskId, proof: PermitProof) -> Result<EraseResult, NotErased>;

@@ -73,7 +73,9 @@ pub(crate) async fn keep_sending_entries(service: Arc<Service>) {
                 let _room = room;
                 match Box::pin(upload_entry(&service, &entry, source, &over_quota, batches)).await {
                     Ok(item) => {
-                        log_journal_write_error(block_in_place(|| service.spool.note_sealed(&entry.id, item)));
+                        log_journal_write_error(block_in_place(|| {
+                            service.spool.note_sealed_and_drop_useless_copies(&entry.id, item)
+                        }));
                         // There is room again. Two for one soon fill all places, and risk few refusals.
                         over_quota.release_for_sending(&service, 2);
                     }

@@ -362,7 +362,7 @@ impl Spool {
     }
 
     /// Notes that the receipt of an entry was verified and stored.
-    pub(crate) fn note_sealed(&self, id: &str, item: ItemId) -> io::Result<()> {
+    pub(crate) fn note_sealed_and_drop_useless_copies(&self, id: &str, item: ItemId) -> io::Result<()> {
         let mut has_copy = true;
         if let Some(slot) = lock(&self.slots).by_id.get_mut(id) {
             (slot.entry.known.item, slot.turn, slot.trouble) = (Some(item), Turn::Held, None);

@@ -104,7 +104,7 @@ impl Ingest<'_> {
                 facts.blake3,
                 self.reader.file_state(),
                 self.absolute_path_text(),
-                self.claim_digests(),
+                self.hash_claims_that_keep_footage(),
             );
             let note = self.options.station.prepare_entry_file(name, &Entry::Sealed(sealed));
             let (kept, path) = oneshot::channel();
@@ -125,7 +125,7 @@ impl Ingest<'_> {
             }
         }
         let done = Box::pin(self.verify_and_store_receipt(stored, progress)).await?;
-        self.write_sealed_entry(name, &done, self.claim_digests()).await.map(|()| done)
+        self.write_sealed_entry(name, &done, self.hash_claims_that_keep_footage()).await.map(|()| done)
     }
 
     fn check_digest_in_response(&self, sealed: IngestOriginalResponse) -> Result<Stored, IngestError> {

@@ -209,7 +209,7 @@ pub(super) struct SealedOriginal {
     pub(super) look: FileState,
     /// Where it lay, for people.
     pub(super) path: String,
-    /// The [`claim_digests`] that the cluster got with it.
+    /// The [`hash_claims_that_keep_footage`] that the cluster got with it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) said: BTreeSet<String>,
 }
@@ -275,7 +275,7 @@ pub(super) fn description_digest(original: &OriginalDetails) -> String {
 }
 
 /// What a sender says that can keep footage: its activity, each label, a mark, and a companion's name. As digests, because labels name people.
-pub(super) fn claim_digests(original: &OriginalDetails) -> BTreeSet<String> {
+pub(super) fn hash_claims_that_keep_footage(original: &OriginalDetails) -> BTreeSet<String> {
     let stem = Path::new(&original.file_name).file_stem().unwrap_or_default().to_string_lossy();
     let is_marked = stem.to_ascii_uppercase().ends_with("_IMP")
         || original.facts.as_ref().is_some_and(|facts| facts.findings.contains(&Finding::Marked));

@@ -92,7 +92,7 @@ pub(super) fn must_executor_view_masked_copy(
 }
 
 /// Refuses to hand out a masked copy that neither an approver nor this executor has opened.
-pub(super) fn require_executor_saw_masked_copies(
+pub(super) fn require_masked_copies_were_viewed(
     decision: &Decision<'_>,
     executor: &PrincipalId,
     row: &RequestRow,

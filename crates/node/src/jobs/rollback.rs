@@ -237,7 +237,7 @@ pub(super) async fn advance_disk_voters(
             return Ok(newest);
         };
         let seq = change.leaf.seq;
-        site.disks.succeed(disk, change).await?;
+        site.disks.trust_new_voters(disk, change).await?;
         tracing::info!(%disk, record = %seq, "a disk believes the voters after a replacement");
         newest = site.disks.trust(disk).await?.newest;
     }

@@ -22,7 +22,7 @@ const INTERVAL: Duration = Duration::from_secs(60);
 /// The free space is committed again when it has changed by more than 1/`CHANGE_PARTS`.
 const CHANGE_PARTS: u64 = 20;
 
-pub(super) async fn run(node: Arc<Node>) {
+pub(super) async fn keep_sampling_metrics(node: Arc<Node>) {
     let began = Instant::now();
     let now_ms = || node.boottime_ms();
     while began.elapsed() < node.timing.scale_duration(FIRST) {

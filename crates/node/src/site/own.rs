@@ -49,7 +49,7 @@ impl Disks for OwnDisks {
         self.run_permit_check_off_runtime(move |disks| disks.accept_checkpoint(disk, &proof)).await
     }
 
-    async fn succeed(&self, disk: DiskId, change: VoterChangeProof) -> Result<(), PermitError> {
+    async fn trust_new_voters(&self, disk: DiskId, change: VoterChangeProof) -> Result<(), PermitError> {
         self.run_permit_check_off_runtime(move |disks| disks.accept_voter_change(disk, &change)).await
     }
 

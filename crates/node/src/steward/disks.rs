@@ -70,7 +70,7 @@ impl Disks for WardDisks {
         self.call_ward(Call::for_checkpoint(disk, proof)).await.map_err(PermitError::from)
     }
 
-    async fn succeed(&self, disk: DiskId, change: VoterChangeProof) -> Result<(), PermitError> {
+    async fn trust_new_voters(&self, disk: DiskId, change: VoterChangeProof) -> Result<(), PermitError> {
         self.call_ward(Call::for_voter_change(disk, change)).await.map_err(PermitError::from)
     }
 

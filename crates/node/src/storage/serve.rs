@@ -104,7 +104,7 @@ impl Storage {
                 Ok(disks.follow(disk, proof).await.map(encode_answer)?)
             }
             Call::Succeed(disk, proved, next) => Ok(disks
-                .succeed(disk, proved.into_voter_change_proof(next).map_err(PermitError::NotProved)?)
+                .trust_new_voters(disk, proved.into_voter_change_proof(next).map_err(PermitError::NotProved)?)
                 .await
                 .map(encode_answer)?),
             Call::Erase(disk, proved, kind, list) => {

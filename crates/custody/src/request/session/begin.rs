@@ -81,7 +81,7 @@ pub(super) fn begin_under_grant(
         return Ok(begin_masked_copy_check(decision, command.session, reader, (request, item), until));
     }
     // Before the register, so that nobody fills that in for nothing.
-    viewed::require_executor_saw_masked_copies(decision, &reader.id, &row)?;
+    viewed::require_masked_copies_were_viewed(decision, &reader.id, &row)?;
     register::check_added_fields(&*decision.rows, &row, &rule, &command.registered)?;
     approval::refuse_overdue_oral_approval(&row, &rule, decision.wall)?;
     let items = match only {

@@ -133,7 +133,9 @@ fn refusal_from_live_state(node: &Node, rows: &dyn Rows, order: &SetKind) -> Res
         let used_bytes = node.room.used_bytes();
         let now = node.boottime_ms();
         let room = |id| node.beats.fresh_answer(id, now)?.catalogue_room_bytes;
-        return Ok(changing.iter().find_map(|row| refusal_if_no_catalogue_room(row.id, room(row.id)?, used_bytes)));
+        return Ok(changing
+            .iter()
+            .find_map(|row| refusal_if_node_lacks_metadata_space(row.id, room(row.id)?, used_bytes)));
     }
     let least_index = raft.last_applied.saturating_sub(ENTRIES_BEHIND_MAX).max(1);
     let has_caught_up =
@@ -144,7 +146,7 @@ fn refusal_from_live_state(node: &Node, rows: &dyn Rows, order: &SetKind) -> Res
 }
 
 /// A node with less would be short of metadata space as soon as it has caught up.
-fn refusal_if_no_catalogue_room(node: NodeId, free_bytes: u64, catalogue_bytes: u64) -> Option<Refusal> {
+fn refusal_if_node_lacks_metadata_space(node: NodeId, free_bytes: u64, catalogue_bytes: u64) -> Option<Refusal> {
     let needed_bytes = catalogue_bytes.saturating_add(limits::METADATA_ROOM_FOR_UPLOADS);
     let [free, needed] = [free_bytes, needed_bytes].map(format_short_size);
     let message = msg!("node-lacks-catalogue-room", node, free, needed);
@@ -158,7 +160,7 @@ mod tests {
 
     #[test]
     fn a_new_catalogue_node_needs_room_for_the_catalogue_and_a_gibibyte_more() {
-        let lacks = |free_gib: u64| refusal_if_no_catalogue_room(NodeId(4), free_gib << 30, 10 << 30).is_some();
+        let lacks = |free_gib: u64| refusal_if_node_lacks_metadata_space(NodeId(4), free_gib << 30, 10 << 30).is_some();
         assert_eq!([0, 10, 11].map(lacks), [true, true, false]);
     }
 }
