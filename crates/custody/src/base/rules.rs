@@ -107,6 +107,7 @@
 //! - A register keeps a recording's labelled place, people and model beside what is typed. Its fields can be named by any form's words.
 //! - The refusal of a colleague's recording, and that of an approval which is not needed any more, give their real causes.
 //! - A refusal names a targeted inspection with one `#`.
+//! - A file that is named for a sealed camera is restricted, whichever camera its sender names.
 //! - The `usb-` before a serial number counts in any case and width.
 //! - A moved camera's companion takes the unit of its film, also if it has no time and its sender names no film.
 //! - A removal names no station and no device for the copy of an item that no device recorded.

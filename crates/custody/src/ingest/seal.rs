@@ -23,7 +23,7 @@ use crate::{
     field::{
         activity::{self, ITEM_TIMES, row::ItemTimesRow},
         device::units,
-        intake, long_term, mark, naming, owner, strays, ties, undated,
+        envelope, intake, long_term, mark, naming, owner, strays, ties, undated,
     },
     ingest::{derivation, returned, takeover},
     item::{
@@ -123,6 +123,10 @@ pub(super) fn seal_item(
 
     // These two may write records of their own. They share the seal's entry, so nobody can read the item before them.
     returned::restrict_if_suspect(decision, (item, &row), derived::film_named_by_companion(&said))?;
+    // The sender may have named the wrong camera for a sealed one's card.
+    if let Some(camera) = other_camera_in_file_name(&*decision.rows, &said)? {
+        envelope::restrict_if_camera_sealed(decision, (item, &row), &camera)?;
+    }
     if let Some(takeover) = takeover {
         takeover::count_item_and_bind_case(decision, takeover, (item, &row))?;
     }
@@ -137,7 +141,7 @@ fn add_findings_of_file(
     is_undated: bool,
 ) -> Result<(), RowError> {
     let clock_fault = is_undated.then_some(Finding::ClockFault);
-    let disputed = file_name_has_other_camera(rows, description)?.then_some(Finding::DeviceDisputed);
+    let disputed = other_camera_in_file_name(rows, description)?.map(|_| Finding::DeviceDisputed);
     for found in description.sender_reported_findings().chain(clock_fault).chain(disputed) {
         if findings.iter().all(|known| known != found.name()) {
             findings.push(found.name().to_owned());
@@ -227,15 +231,19 @@ fn clock_and_device_findings(
     findings
 }
 
-/// Whether the file's name begins with the number of another registered camera, as in `A1001_…` or `DCAM_A1001_…`.
-fn file_name_has_other_camera(rows: &dyn Rows, about: &Description) -> Result<bool, RowError> {
+/// The other registered camera with whose number the file's name begins, as in `A1001_…` or `DCAM_A1001_…`.
+fn other_camera_in_file_name(rows: &dyn Rows, about: &Description) -> Result<Option<DeviceId>, RowError> {
     let name = about.file_name.strip_prefix("DCAM_").unwrap_or(&about.file_name);
     let number = name.split_once('_').and_then(|(number, _)| number.parse::<DeviceId>().ok());
     let Some(number) = number.filter(|number| *number != about.device && !about.device.is_desk()) else {
-        return Ok(false);
+        return Ok(None);
     };
     let named = strays::resolve_device(rows, &names::registered_spelling(rows, &DEVICES, &number)?)?;
-    Ok(named != about.device && DEVICES.read(rows, &named)?.is_some_and(|row| row.device_type.is_recording_device()))
+    if named == about.device {
+        return Ok(None);
+    }
+    let is_camera = DEVICES.read(rows, &named)?.is_some_and(|row| row.device_type.is_recording_device());
+    Ok(if is_camera { Some(named) } else { None })
 }
 
 fn seal_facts(decision: &Decision<'_>, row: &ItemRow) -> Result<Facts, Stop> {

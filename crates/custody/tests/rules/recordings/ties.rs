@@ -209,6 +209,21 @@ fn a_number_in_any_case_and_width_is_that_of_its_sealed_camera() {
 }
 
 #[test]
+fn a_file_that_is_named_for_a_sealed_camera_is_restricted_under_any_other() {
+    let found = run_under_old_and_new_rules(&Cluster::new(), |cluster| {
+        cluster.apply_ok("custodian", stations::number_device_command("D1", &["A1003"]));
+        cluster.apply_ok("station", removals::seal_device_in_envelope_command("MF-1", None));
+        let files = [(1, "A1003_0001.MP4"), (2, "A1004_0001.MP4")];
+        apply_all_as_station(
+            cluster,
+            files.map(|(number, name)| seal_named_file_command(number, name, device_number_setter("W1"))),
+        );
+        [1, 2].map(|number| kinds(cluster, number) == [SuspectedSecret])
+    });
+    assert_eq!(found, [[false; 2], [true, false]]);
+}
+
+#[test]
 fn the_upgrade_restricts_what_a_sealed_camera_sent_under_another_spelling() {
     for said in ["ｓｎ４７１１", "USB-sn4711"] {
         let mut cluster = cluster_at_rules_version_6();
