@@ -207,6 +207,13 @@ def test_a_camera_that_is_sealed_after_the_upload_keeps_its_card(cluster, librar
     camera.assert_kept()
 
 
+def test_the_command_line_finds_a_films_receipt_in_the_docks_folder(cluster, camera):
+    films = [camera.record(1000), camera.record(2000)]
+    items = camera.take()
+    verified = cluster.run("verify --receipts", camera.state / "receipts", *films)
+    assert [(row["verified"], row["item"]) for row in verified] == [(True, item) for item in items]
+
+
 def test_a_film_is_sent_before_its_log_and_the_results_keep_their_order(camera):
     camera.record(100, "a.gps")
     camera.record(1000, "a.mp4")

@@ -20,7 +20,7 @@ use strongroom_package::{
     CertificateVerdict, DrawVerdict, FileDigests, Provable, ProvedButUnexplained, ReceiptVerdict, RecordReader,
     RemovalVerdict, TrustSource,
 };
-use strongroom_types::{Message, RecordSeq, Sha256Digest, ToMessage, Unexplained, msg, with_causes};
+use strongroom_types::{ItemId, Message, RecordSeq, Sha256Digest, ToMessage, Unexplained, msg, with_causes};
 
 use crate::receipts::{self, Conclusion, ProvedCertificate, original_path_for_receipt};
 use crate::{ledger, package};
@@ -364,7 +364,35 @@ fn starts_with_format_name(path: &Path, format: &str) -> bool {
 fn find_receipt_by_digest(original: &Path, kept: &Path) -> Result<Option<PathBuf>, Failure> {
     let mut file = File::open(original).map_err(Failure::file_error_mapper("read", original))?;
     let digests = FileDigests::from_reader(&mut file).map_err(Failure::file_error_mapper("read", original))?;
-    ingest::find_receipt_by_digest(kept, &digests.blake3).map_err(Failure::file_error_mapper("read", kept))
+    let found = match ingest::find_receipt_by_digest(kept, &digests.blake3) {
+        Ok(None) => find_library_receipt(kept, &digests.blake3.to_string()),
+        found => found,
+    };
+    found.map_err(Failure::file_error_mapper("read", kept))
+}
+
+/// The libraries name a receipt after its item, so only its text tells whose it is. The caller verifies what is found.
+fn find_library_receipt(kept: &Path, blake3: &str) -> std::io::Result<Option<PathBuf>> {
+    use std::io::Read as _;
+    // The digest follows a few short fields and the file's name.
+    const HEAD_BYTES: u64 = 4096;
+
+    if !kept.is_dir() {
+        return Ok(None);
+    }
+    for entry in fs::read_dir(kept)? {
+        let path = entry?.path();
+        let item = path.file_name().and_then(|name| name.to_str()?.strip_suffix(".receipt"));
+        if item.is_none_or(|item| item.parse::<ItemId>().is_err()) {
+            continue;
+        }
+        let mut head = Vec::new();
+        File::open(&path)?.take(HEAD_BYTES).read_to_end(&mut head)?;
+        if String::from_utf8_lossy(&head).contains(&format!("\"{blake3}\"")) {
+            return Ok(Some(path));
+        }
+    }
+    Ok(None)
 }
 
 fn check_receipt(
