@@ -4679,6 +4679,7 @@ head-explained_by_outages = 中断可解释
 head-explanation = 说明
 head-extension = 延长保存
 head-facts = 事项
+head-facts_form = 其他内容
 head-fate = 处理情况
 head-fault = 故障
 head-fetched = 本次传输

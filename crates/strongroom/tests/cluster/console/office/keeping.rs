@@ -181,6 +181,9 @@ fn assert_ledger_pages(world: &World, batch: &Tab) {
     assert_eq!(refusals.main().matches("<td>archivist</td>").count(), 1);
     let numbers =
         |tab: Tab| tab.page.links().into_iter().filter_map(|link| link.strip_prefix("/ledger/")?.parse().ok());
+    let seal = numbers(newest.submit_only_form("act=item.seal")).next().expect("a seal");
+    // Where a recording's times come from is no signed paper.
+    newest.visitor.open_tab(&format!("/ledger/{seal}")).assert_contains("start_source").assert_lacks("签字件");
     let policy = Policy::parse_canonical(&newest.click_link("下载信任策略").page.html()).expect("a policy");
     policy.verify(&newest.click_link("下载校验点").page.body).expect("a cosigned checkpoint");
     let older = newest.click_link("下一页 →");
