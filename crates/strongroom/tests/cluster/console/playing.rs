@@ -199,7 +199,14 @@ fn a_draft_stays_marked_until_a_person_confirms_it_and_only_viewers_search_it() 
     chromium.click_and_wait_for_page(GO);
     chromium.click_and_wait_for_page("a[href$='/transcript/0']");
     let page = archivist.get(chromium.evaluate_js("location.pathname").as_str().expect("a path"));
-    chromium.evaluate_js("(place.value = 3, place.oninput())");
+    let button_top = "document.getElementById('stamp').getBoundingClientRect().top";
+    chromium.wait_until_js_true("film.readyState > 1");
+    let top_with_picture = chromium.evaluate_js(button_top);
+    // A seek in a converted film empties the player for a moment. A button that moved then would be missed.
+    let top_while_seeking = chromium.evaluate_js(&format!(
+        "new Promise(done => {{ film.onloadstart = () => done({button_top}); place.value = 3; place.oninput(); }})"
+    ));
+    assert_eq!(top_while_seeking, top_with_picture);
     chromium.click("#stamp");
     chromium.fill("#lines", "当事人：车牌是苏F·00001");
     chromium.note_accessibility_and_js_faults("story-transcript");
