@@ -122,8 +122,9 @@ fn a_transfer_takes_twelve_clicks_at_most(world: &World, chromium: &Chromium) {
 fn pictures_are_for_who_may_view_and_are_no_viewing(world: &World, chromium: &Chromium, visits: &[Vec<String>; 3]) {
     let (officer, legal) = (world.logged_in_visitor("recorder"), world.logged_in_visitor("legal"));
     chromium.adopt_visitor_login(&officer);
+    // The home page has each film twice: with the task to label it, and among the latest films.
     for (path, count) in
-        [("/items", 6), ("/", 6), ("/activity/A-3", 3), (&format!("/items/{}", visits[0][0]), 1), ("/case/C-9", 6)]
+        [("/items", 6), ("/", 12), ("/activity/A-3", 3), (&format!("/items/{}", visits[0][0]), 1), ("/case/C-9", 6)]
     {
         chromium.open(&officer.origin, path);
         chromium.wait_until_js_true(&format!(
@@ -153,12 +154,12 @@ fn pictures_are_for_who_may_view_and_are_no_viewing(world: &World, chromium: &Ch
 
 fn a_restriction_takes_the_picture_from_an_open_page(world: &World, chromium: &Chromium, item: &str) {
     let officer = open_home_page_as(world, chromium, "recorder");
-    chromium.wait_until_js_true(&format!("{SHOWN} == 6"));
+    chromium.wait_until_js_true(&format!("{SHOWN} == 12"));
     assert!(request_item_pictures(&officer, item).html().starts_with(&format!("{item} /9j/")), "a JPEG");
     run_cli_json(world, &format!("item restrict {item} --kind personal-information --reason 申请"));
     assert_eq!(request_item_pictures(&officer, item).assert_ok().html(), "");
-    chromium
-        .wait_until_js_true(&format!("{SHOWN} == 5 && document.querySelector('[data-preview=\"{item}\"]').width == 0"));
+    let pictures = format!("[...document.querySelectorAll('[data-preview=\"{item}\"]')]");
+    chromium.wait_until_js_true(&format!("{SHOWN} == 10 && {pictures}.every(it => it.width == 0)"));
     assert_eq!(
         chromium
             .evaluate_js("[...document.querySelectorAll('button.shot:disabled canvas')].map(it => it.dataset.preview)"),
