@@ -257,7 +257,8 @@ fn an_officer_watches_splits_and_disowns_what_a_camera_brought() {
         .submit_only_form(fields)
         .assert_contains("2 段");
     officer.open_tab(&format!("/view/{first}?reason=回看")).assert_lacks("申请");
-    officer.open_tab("/activities/proposed").click_link("是另一次执法").assert_contains("name=\"place\"");
+    let second_visit = officer.open_tab("/activities/proposed").click_link("是另一次执法");
+    assert!(second_visit.main().contains("name=\"place\""), "a new visit is asked for its place");
     let rest = officer.open_tab("/activities/proposed").click_link("归入并标注");
     rest.assert_lacks("0.mp4").assert_lacks("name=\"place\"").click_link("从这段起另算一次").assert_contains("地点");
     rest.click_link("不是我录的").submit_only_form("reason=借给了李娜").assert_contains("1 段");
