@@ -1,19 +1,19 @@
 //! Forms. One function serves a form's page and its sending: it describes the form, calls [`Form::show_until_filled`], and then does
 //! the work. If that is refused, the form is shown again with what was typed, under the refusal.
 
-use maud::{Markup, html};
+use maud::{Html, ToHtml, html};
 
 use crate::page_request::{PageRequest, SentForm};
 use crate::reply::{Page, Reply, Stop};
-use crate::url;
 use crate::words::t;
+use crate::{parts, url};
 
 /// A page that is one form, sent to its own address.
 #[derive(Clone)]
 pub(crate) struct Form {
     page: Page,
     back: String,
-    about: Markup,
+    about: Html,
     fields: Vec<Field>,
     button: Option<String>,
 }
@@ -54,9 +54,9 @@ impl Form {
     }
 
     /// Adds something to read above the fields: what it is about, and what will follow.
-    pub(crate) fn with_introduction(self, about: impl maud::Render) -> Self {
-        let about = about.render();
-        Self { about: html! { (self.about) @if !about.0.is_empty() { div { (about) } } }, ..self }
+    pub(crate) fn with_introduction(self, about: impl ToHtml) -> Self {
+        let about = about.to_html();
+        Self { about: html! { (self.about) @if !parts::is_blank(&about) { div { (about) } } }, ..self }
     }
 
     pub(crate) fn with_field(mut self, field: Field) -> Self {
@@ -110,7 +110,7 @@ impl Form {
 }
 
 /// A row of fields that narrow a list. It is sent by GET, so the result has an address; no field is required.
-pub(crate) fn filter_row(v: &PageRequest, fields: Vec<Field>) -> Markup {
+pub(crate) fn filter_row(v: &PageRequest, fields: Vec<Field>) -> Html {
     html! {
         form.box.filters method="get" action=(v.path()) {
             @for field in fields { (field.into_filter(v).to_html(v)) }
@@ -230,7 +230,7 @@ impl Field {
     }
 
     /// The field by itself, for a form that a screen lays out.
-    pub(crate) fn to_html(&self, v: &PageRequest) -> Markup {
+    pub(crate) fn to_html(&self, v: &PageRequest) -> Html {
         let Self { name, label, is_required, .. } = self;
         let values = if v.is_submitted() || v.has_param(name) { v.param_values(name) } else { self.preset.clone() };
         let value = values.first().map_or("", String::as_str);
@@ -240,7 +240,7 @@ impl Field {
         let hint_id = (!self.hint.is_empty()).then(|| format!("{id}-hint"));
         let hint = html! { @if let Some(id) = &hint_id { small.dim id=(id) { (self.hint) } } };
         let words = html! { (label) @if self.says_optional { span.optional { (v.translate("form-optional")) } } };
-        let labelled = |input: Markup| html! { .field { label for=(id) { (words) } (input) (hint) } };
+        let labelled = |input: Html| html! { .field { label for=(id) { (words) } (input) (hint) } };
         let tick = |value: &str, words: &str, is_on: bool| {
             html! { label.tick { input type="checkbox" name=(name) value=(value) checked[is_on]; bdi { (words) } } }
         };

@@ -1,6 +1,6 @@
 //! The office's guide. Its pages are those of `docs/guide`, built in so that they need no network and fit this version.
 
-use maud::{Markup, PreEscaped};
+use maud::Html;
 use pulldown_cmark::{Event, Parser, Tag, TagEnd};
 
 use crate::assets;
@@ -63,7 +63,7 @@ pub(crate) fn page_address(name: &str) -> String {
 }
 
 /// The title and the rest of a page.
-pub(crate) fn render_page(name: &str) -> Option<(&'static str, Markup)> {
+pub(crate) fn render_page(name: &str) -> Option<(&'static str, Html)> {
     let (title, rest) = TASKS.iter().find(|task| task.name == name)?.markdown.strip_prefix("# ")?.split_once('\n')?;
     let mut events: Vec<_> = Parser::new(rest).collect();
     for index in 0..events.len() {
@@ -79,7 +79,7 @@ pub(crate) fn render_page(name: &str) -> Option<(&'static str, Markup)> {
     }
     let mut html = String::new();
     pulldown_cmark::html::push_html(&mut html, events.into_iter());
-    Some((title, PreEscaped(html)))
+    Some((title, Html::from_already_escaped(html)))
 }
 
 /// The letters and digits of the heading that these events begin with, as links between the files name it.
@@ -101,7 +101,7 @@ mod tests {
     fn page_html_at_path(path: &str) -> String {
         let task =
             TASKS.iter().find(|task| page_address(task.name) == path).unwrap_or_else(|| panic!("no page at {path}"));
-        render_page(task.name).expect("a title").1.0
+        render_page(task.name).expect("a title").1.into_string()
     }
 
     fn quoted_values_after_prefix<'a>(html: &'a str, opening: &'a str) -> impl Iterator<Item = &'a str> {

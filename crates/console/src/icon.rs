@@ -2,7 +2,7 @@
 //!
 //! An icon is written into the page, so that it takes the colour of its text. It only adorns: words stand beside it.
 
-use maud::{Markup, PreEscaped, Render, html};
+use maud::{Html, Output, ToHtml, html};
 
 macro_rules! icons {
     ($($variant:ident $name:literal)*) => {
@@ -51,9 +51,11 @@ icons! {
     Volume2 "volume-2"
 }
 
-impl Render for Icon {
-    fn render(&self) -> Markup {
+impl ToHtml for Icon {
+    fn append_html_to(&self, output: &mut Output) {
         let shapes = self.file().lines().map(str::trim).filter(|line| line.ends_with("/>"));
-        html! { svg.icon viewBox="0 0 24 24" aria-hidden="true" { @for shape in shapes { (PreEscaped(shape)) } } }
+        output.push(html! {
+            svg.icon viewBox="0 0 24 24" aria-hidden="true" { @for shape in shapes { (Html::from_already_escaped_const(shape)) } }
+        });
     }
 }

@@ -2,7 +2,7 @@
 
 use axum::response::Response;
 use http::{Method, header};
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 use crate::page_request::PageRequest;
 use crate::previews::CHECK_INTERVAL;
@@ -77,7 +77,7 @@ pub(crate) fn render_page_response(v: &PageRequest, page: &Page, inbox_count: us
     )
 }
 
-fn top_bar(v: &PageRequest) -> Markup {
+fn top_bar(v: &PageRequest) -> Html {
     let prefer = |name, value| url::with_query("/prefer", &[(name, value), ("next", v.current_address())]);
     html! {
         header.top {
@@ -115,7 +115,7 @@ fn top_bar(v: &PageRequest) -> Markup {
     }
 }
 
-fn footer_html(v: &PageRequest) -> Markup {
+fn footer_html(v: &PageRequest) -> Html {
     html! {
         footer.foot {
             span { (v.translate("layout-beijing-time")) (time::format_time(v.now().0, "%Y-%m-%d %H:%M")) }
@@ -128,7 +128,7 @@ fn footer_html(v: &PageRequest) -> Markup {
 }
 
 /// The form that a picture sends when it is a button. It stands apart, because a list may be a form itself.
-fn hidden_watch_form_html(v: &PageRequest) -> Markup {
+fn hidden_watch_form_html(v: &PageRequest) -> Html {
     let watermark = format!("{} {}", v.me.name, time::format_time(v.now().0, "%Y-%m-%d %H:%M"));
     html! {
         form #watch method="post" hidden data-watermark=(watermark) data-check-ms=(v.console.timing.scale_duration(CHECK_INTERVAL).as_millis()) { (v.form_key_input_html()) }
@@ -136,7 +136,7 @@ fn hidden_watch_form_html(v: &PageRequest) -> Markup {
     }
 }
 
-fn idle_warnings_html(v: &PageRequest) -> Markup {
+fn idle_warnings_html(v: &PageRequest) -> Html {
     html! {
         #idle .no-print aria-live="assertive" data-person=(v.me.name) data-seconds=(v.idle_time_left().as_secs())
             data-at-most=[v.login_lifetime_left().map(|left| left.as_secs())] {

@@ -1,6 +1,6 @@
 //! The menu. It shows what a person's roles do every day, and folds away whatever else they may open.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_types::Role::{
     self, Approver, Archivist, Auditor, Custodian, Head, Inspector, Legal, Ops, Recorder, Secrecy, Security, UnitHead,
 };
@@ -41,7 +41,7 @@ const MENU: [Entry; 16] = [
     Entry { paths: &["/keys"], words: "ui-keys", icon: Icon::KeyRound, daily: &[Security] },
 ];
 
-pub(crate) fn menu_html(v: &PageRequest, inbox_count: usize) -> Markup {
+pub(crate) fn menu_html(v: &PageRequest, inbox_count: usize) -> Html {
     let here = format!("/{}", v.path().split('/').nth(1).unwrap_or_default());
     let is_here = |entry: &Entry| entry.paths.contains(&here.as_str());
     let open = MENU.iter().filter(|entry| v.may_open(entry.paths[0]));
@@ -82,7 +82,7 @@ mod tests {
             let names: Vec<_> = paths.iter().map(name).collect();
             let entry = format!("“{}”", pages::console_text(Lang::Zh, words));
             assert!(
-                guide::render_page(names[0]).expect("a page").1.0.contains(&entry),
+                guide::render_page(names[0]).expect("a page").1.into_string().contains(&entry),
                 "{}.md lacks {entry}",
                 names[0]
             );

@@ -1,6 +1,6 @@
 //! What a page offers before the cluster was asked about it. `parts::offers` makes and settles offers.
 
-use maud::Markup;
+use maud::Html;
 
 #[derive(Clone)]
 pub(crate) enum Offer {
@@ -8,8 +8,8 @@ pub(crate) enum Offer {
     /// One of two pieces, by the verdict on the action at an address.
     Either {
         address: String,
-        allowed: Markup,
-        refused: Markup,
+        allowed: Html,
+        refused: Html,
     },
 }
 

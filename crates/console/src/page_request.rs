@@ -9,7 +9,7 @@ use axum::body::Body;
 use bytes::Bytes;
 use futures::{StreamExt as _, TryFutureExt as _, TryStreamExt as _};
 use http::{Method, request::Parts};
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_client::Client;
 use strongroom_i18n::{Lang, pages};
 use strongroom_profile::{Profile, act::Act};
@@ -448,7 +448,7 @@ impl PageRequest {
     }
 
     /// The field that every form sent by POST must hold.
-    pub(crate) fn form_key_input_html(&self) -> Markup {
+    pub(crate) fn form_key_input_html(&self) -> Html {
         html! { input type="hidden" name=(guard::KEY_FIELD) value=(self.form_key()); }
     }
 

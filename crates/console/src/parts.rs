@@ -15,7 +15,7 @@ mod twins;
 
 use std::collections::BTreeSet;
 
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 use strongroom_profile::fields::{PURPOSE, RECIPIENT_KIND};
 use strongroom_profile::words::Of;
 use strongroom_proto::catalog::{Item, RetentionReason};
@@ -62,26 +62,26 @@ impl Tone {
 }
 
 /// A white box with a heading.
-pub(crate) fn section_html(title: &str, body: impl Render) -> Markup {
+pub(crate) fn section_html(title: &str, body: impl ToHtml) -> Html {
     html! { section.box { h2 { (title) } (body) } }
 }
 
-pub(crate) fn tag_html(tone: Tone, words: impl Render) -> Markup {
+pub(crate) fn tag_html(tone: Tone, words: impl ToHtml) -> Html {
     html! { span.tag.(tone.css_class()) { (words) } " " }
 }
 
 /// A sentence that stands out.
-pub(crate) fn callout(tone: Tone, words: impl Render) -> Markup {
+pub(crate) fn callout(tone: Tone, words: impl ToHtml) -> Html {
     html! { .note.(tone.css_class()) { (words) } }
 }
 
 /// Typed text, inside a sentence of ours: its direction of writing does not reach the words around it.
-pub(crate) fn user_text_html(text: &str) -> Markup {
+pub(crate) fn user_text_html(text: &str) -> Html {
     html! { bdi { (text) } }
 }
 
 /// The words of a rule with its id. Where `article` is empty, those of the general rule.
-pub(crate) fn rule_quote_html(v: &PageRequest, rule: &str, article: &str) -> Markup {
+pub(crate) fn rule_quote_html(v: &PageRequest, rule: &str, article: &str) -> Html {
     html! {
         @if !article.is_empty() {
             blockquote.law { p lang="zh-CN" { "“" (article) "”" } small { (detail::regulation_and_article_html(v, rule)) } }
@@ -92,12 +92,12 @@ pub(crate) fn rule_quote_html(v: &PageRequest, rule: &str, article: &str) -> Mar
 }
 
 /// Prints the page. Without JavaScript it is not shown, and the browser's own menu prints the same.
-pub(crate) fn print_button(v: &PageRequest) -> Markup {
+pub(crate) fn print_button(v: &PageRequest) -> Html {
     html! { button.btn type="button" data-print hidden { (v.translate("ui-print")) } }
 }
 
 /// The record that a fact rests on; nothing for 0.
-pub(crate) fn ledger_record_link(v: &PageRequest, seq: u64) -> Markup {
+pub(crate) fn ledger_record_link(v: &PageRequest, seq: u64) -> Html {
     let words = t!(v, "ui-record-number", record = format_count(seq));
     html! { @if seq > 0 { (detail_only_html(html! { span.record { (link_if_allowed(v, &format!("/ledger/{seq}"), &words)) } })) } }
 }
@@ -107,7 +107,7 @@ pub(crate) fn item_address(id: &[u8]) -> String {
     format!("/items/{}", hex::encode(id))
 }
 
-pub(crate) fn lost_or_damaged_tag(v: &PageRequest, loss: &strongroom_proto::loss::Loss) -> Markup {
+pub(crate) fn lost_or_damaged_tag(v: &PageRequest, loss: &strongroom_proto::loss::Loss) -> Html {
     let words = match (loss.lost_bytes == loss.size_bytes, loss.written_off) {
         (true, false) => v.translate("ui-lost"),
         (true, true) => v.translate("ui-lost-written-off"),
@@ -118,7 +118,7 @@ pub(crate) fn lost_or_damaged_tag(v: &PageRequest, loss: &strongroom_proto::loss
 }
 
 /// A reason to keep an item, in one sentence.
-pub(crate) fn retention_reason_html(v: &PageRequest, reason: &RetentionReason) -> Markup {
+pub(crate) fn retention_reason_html(v: &PageRequest, reason: &RetentionReason) -> Html {
     html! {
         @if reason.waits { (tag_html(Tone::Amber, v.translate("ui-open-question"))) }
         bdi { (replace_ids_with_names(v, &v.render_wire_message(&reason.text_en, reason.text_en_typed.as_ref()))) }
@@ -130,7 +130,7 @@ pub(crate) fn restriction_and_class_tags<'a>(
     v: &PageRequest,
     kinds: impl IntoIterator<Item = &'a String>,
     classes: impl IntoIterator<Item = &'a String>,
-) -> Markup {
+) -> Html {
     let classes: BTreeSet<_> =
         classes.into_iter().filter(|class| !["", Class::Open.name()].contains(&class.as_str())).collect();
     let kinds: BTreeSet<_> = kinds.into_iter().filter(|kind| !kind.is_empty()).collect();
@@ -141,7 +141,7 @@ pub(crate) fn restriction_and_class_tags<'a>(
 }
 
 /// What everybody who takes a step at a request must know of its items. A long list of them shows only the first in full.
-pub(crate) fn request_warnings(v: &PageRequest, request: &Request) -> Markup {
+pub(crate) fn request_warnings(v: &PageRequest, request: &Request) -> Html {
     html! {
         @if !request.ended.is_empty() { (callout(Tone::Amber, replace_ids_with_names(v, &v.render_wire_message(&request.ended, request.ended_typed.as_ref())))) }
         @for twin in &request.withdrawn_twins { (callout(Tone::Amber, replace_ids_with_names(v, &v.render_message(&twin.warning())))) }
@@ -171,7 +171,7 @@ pub(crate) fn request_facts(v: &PageRequest, request: &Request) -> Facts {
 }
 
 /// Names those of [`PageRequest::fetch_items`] that the cluster did not show, and that a page therefore leaves out.
-pub(crate) fn hidden_items_note(v: &PageRequest, items: &[Item]) -> Markup {
+pub(crate) fn hidden_items_note(v: &PageRequest, items: &[Item]) -> Html {
     let refused: Vec<_> = items.iter().filter(|one| one.size_bytes == 0).collect();
     html! { @if !refused.is_empty() { (callout(Tone::Amber, html! {
         (v.translate("ui-items-left-out"))
@@ -190,23 +190,32 @@ pub(crate) fn format_size(bytes: u64) -> String {
 }
 
 /// A text that is signed. Every character stays in the page; one that is not seen stands alone in a marked box.
-pub(crate) fn text_with_unseen_marked_html(text: &str) -> Markup {
+pub(crate) fn text_with_unseen_marked_html(text: &str) -> Html {
     html! {
         @for letter in text.chars() {
-            @if is_hidden_character(letter) { bdi.unseen { (maud::PreEscaped(format!("&#{};", u32::from(letter)))) } } @else { (letter) }
+            @if is_hidden_character(letter) { bdi.unseen { (Html::from_already_escaped(format!("&#{};", u32::from(letter)))) } } @else { (letter) }
         }
     }
 }
 
 /// A whole page with U+FFFD for every unseen character of its text, so that no screen can forget it. Values of attributes
 /// stay, because forms send them back. maud has escaped every `<` and `>` that is not part of a tag.
-pub(crate) fn replace_unseen_characters(page: &Markup) -> String {
+pub(crate) fn replace_unseen_characters(page: &Html) -> String {
     let mut is_in_tag = false;
     let shown = |letter| {
         is_in_tag = letter == '<' || (is_in_tag && letter != '>');
         if !is_in_tag && is_hidden_character(letter) { char::REPLACEMENT_CHARACTER } else { letter }
     };
-    page.0.chars().map(shown).collect()
+    markup_of(page).chars().map(shown).collect()
+}
+
+/// The text of a piece of HTML, with its tags. maud gives it only in exchange for the piece.
+pub(crate) fn markup_of(piece: &Html) -> String {
+    piece.clone().into_string()
+}
+
+pub(crate) fn is_blank(piece: &Html) -> bool {
+    markup_of(piece).is_empty()
 }
 
 #[cfg(test)]

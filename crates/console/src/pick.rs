@@ -1,6 +1,6 @@
 //! Items, people and units to choose from, so that nobody types an id.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::parts::CodeWithWords;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::identity::{ListPeopleRequest, Person};
@@ -52,7 +52,7 @@ pub(crate) async fn require_picked_items(v: &PageRequest, title: &str) -> Result
 }
 
 /// The items that a form is about, in the order of recording. A long list is folded, unless it has something to warn of.
-pub(crate) fn chosen_items_html(v: &PageRequest, items: &[Item]) -> Markup {
+pub(crate) fn chosen_items_html(v: &PageRequest, items: &[Item]) -> Html {
     let mut items = items.to_vec();
     items.sort_by_key(|item| item.recorded_start_unix_ms);
     let warns = |item: &Item| !item.restriction.is_empty() || !item.class.is_empty() || item.loss.is_some();
@@ -69,7 +69,7 @@ pub(crate) enum Tick {
 }
 
 /// An item's card with the box that chooses it.
-pub(crate) fn card_with_tick(v: &PageRequest, item: &Item, tick: Tick) -> Markup {
+pub(crate) fn card_with_tick(v: &PageRequest, item: &Item, tick: Tick) -> Html {
     html! { .ticked {
         input type="checkbox" name="item" value=(hex::encode(&item.item_id)) checked[tick == Tick::On]
             aria-label=(parts::item_name(v, item));

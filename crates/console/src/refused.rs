@@ -1,7 +1,7 @@
 //! Says why something was not done: what was wrong, the words of the rule, who can help, and the way to ask them.
 
 use http::{Method, StatusCode};
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_client::ClientError;
 use strongroom_i18n::{Lang, version_1};
 use strongroom_proto::identity::Person;
@@ -79,7 +79,7 @@ pub(crate) async fn error_reply(v: &PageRequest, error: &ClientError) -> Reply {
             @if change_count > 0 {
                 p.late { (t!(v, "refused-partly-done", change_count)) }
             }
-            @if !remedy.0.is_empty() {
+            @if !parts::is_blank(&remedy) {
                 h3 { (v.translate("refused-what-can-be-done")) }
                 p.lines { (remedy) }
             }
@@ -100,7 +100,7 @@ pub(crate) async fn error_reply(v: &PageRequest, error: &ClientError) -> Reply {
 }
 
 /// The cluster does not answer. What was sent stays in the page with its key, so the button does nothing twice.
-fn outage_page(v: &PageRequest, refusal: &Refusal) -> Markup {
+fn outage_page(v: &PageRequest, refusal: &Refusal) -> Html {
     html! {
         section.box.refusal role="alert" {
             @if refusal.reason == Reason::NoLeader {
@@ -173,7 +173,7 @@ pub(crate) fn role_holder_names(v: &PageRequest, people: &[Person], roles: &[Rol
 }
 
 /// Who has these roles, those of the person's own unit first, each with the button that asks them.
-async fn fetch_who_can_help_html(v: &PageRequest, roles: &[Role], matter: &str) -> Markup {
+async fn fetch_who_can_help_html(v: &PageRequest, roles: &[Role], matter: &str) -> Html {
     if roles.is_empty() || v.me.name.is_empty() {
         return html! {};
     }
@@ -190,7 +190,7 @@ async fn fetch_who_can_help_html(v: &PageRequest, roles: &[Role], matter: &str) 
 }
 
 /// A button for each of these people, under the name of their role. `matter` says what was refused.
-fn help_form_html(v: &PageRequest, matter: &str, helpers: &[(String, Vec<String>)]) -> Markup {
+fn help_form_html(v: &PageRequest, matter: &str, helpers: &[(String, Vec<String>)]) -> Html {
     let buttons = |facts: Facts, (role, names): &(String, Vec<String>)| {
         facts.with_fact(
             role,
@@ -241,11 +241,11 @@ fn is_person_covering_unit(person: &Person, unit: &str) -> bool {
     unit.is_empty() || person.unit_id.is_empty() || person.unit_id == unit
 }
 
-fn refusal_page(v: &PageRequest, status: StatusCode, title: &str, body: Markup) -> Answer {
+fn refusal_page(v: &PageRequest, status: StatusCode, title: &str, body: Html) -> Answer {
     Page { status, ..Page::new(title) }.into_answer(html! { .box.refusal { (body) .buttons { (back_link(v)) } } })
 }
 
-fn back_link(v: &PageRequest) -> Markup {
+fn back_link(v: &PageRequest) -> Html {
     let before = v.header("referer").strip_prefix(&v.console.site.origin).map_or("/", url::local_address_or_home);
     let address = v.lock_notes().back.clone().unwrap_or_else(|| before.to_owned());
     html! { a.btn href=(address) { (v.translate("ui-back")) } }
@@ -259,12 +259,12 @@ fn reason_heading(v: &PageRequest, reason: Reason) -> String {
     }
 }
 
-fn message_html(v: &PageRequest, message: &Message) -> Markup {
+fn message_html(v: &PageRequest, message: &Message) -> Html {
     html! { span.lines { (v.render_message(message)) } }
 }
 
 /// Where the record is not known yet, an auditor finds it by the time and the person's name.
-fn support_details_html(v: &PageRequest, reason: Reason, record_seq: u64) -> Markup {
+fn support_details_html(v: &PageRequest, reason: Reason, record_seq: u64) -> Html {
     let at = time::format_date_time(v.now().0);
     html! { details.small.dim {
         summary { (v.translate("ui-details")) }

@@ -3,7 +3,7 @@
 use axum::body::Body;
 use axum::response::Response;
 use http::{HeaderName, HeaderValue, StatusCode, header};
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_client::ClientError;
 use strongroom_types::Refusal;
 
@@ -31,9 +31,9 @@ pub(crate) enum Stop {
 pub(crate) struct Page {
     pub(crate) title: String,
     pub(crate) crumbs: Vec<(String, String)>,
-    pub(crate) beside: Markup,
-    pub(crate) actions: Markup,
-    pub(crate) body: Markup,
+    pub(crate) beside: Html,
+    pub(crate) actions: Html,
+    pub(crate) body: Html,
     pub(crate) assets: Vec<&'static str>,
     pub(crate) status: StatusCode,
 }
@@ -51,12 +51,12 @@ impl Page {
     }
 
     /// Tags or a few words beside the title.
-    pub(crate) fn with_html_beside_title(self, beside: Markup) -> Self {
+    pub(crate) fn with_html_beside_title(self, beside: Html) -> Self {
         Self { beside, ..self }
     }
 
     /// Adds buttons at the right of the title.
-    pub(crate) fn with_actions(self, action: Markup) -> Self {
+    pub(crate) fn with_actions(self, action: Html) -> Self {
         Self { actions: html! { (self.actions) (action) }, ..self }
     }
 
@@ -67,11 +67,11 @@ impl Page {
     }
 
     /// The page with this body, whose elements stand one below another.
-    pub(crate) fn into_answer(self, body: Markup) -> Answer {
+    pub(crate) fn into_answer(self, body: Html) -> Answer {
         Ok(self.into_reply(body))
     }
 
-    pub(crate) fn into_reply(self, body: Markup) -> Reply {
+    pub(crate) fn into_reply(self, body: Html) -> Reply {
         Reply::Page(Box::new(Self { body, ..self }))
     }
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use futures::StreamExt as _;
 use http::StatusCode;
-use maud::{Markup, Render, html};
+use maud::{Html, Output, ToHtml, html};
 use strongroom_client::{AgreedDecisionText, LooseningCall, SignableCall};
 use strongroom_i18n::signing;
 use strongroom_profile::act::Act;
@@ -36,8 +36,8 @@ const LOOKUPS_MAX: usize = 8;
 pub(crate) struct Signing {
     title: String,
     back: String,
-    about: Markup,
-    otherwise: Markup,
+    about: Html,
+    otherwise: Html,
     effect: Option<PreviewEffectRequest>,
 }
 
@@ -48,9 +48,9 @@ impl Signing {
     }
 
     /// Adds something that helps to decide and is not signed.
-    pub(crate) fn with_context(self, about: impl Render) -> Self {
-        let about = about.render();
-        Self { about: html! { (self.about) @if !about.0.is_empty() { div { (about) } } }, ..self }
+    pub(crate) fn with_context(self, about: impl ToHtml) -> Self {
+        let about = about.to_html();
+        Self { about: html! { (self.about) @if !parts::is_blank(&about) { div { (about) } } }, ..self }
     }
 
     /// Has the page say what this request will open or free.
@@ -59,7 +59,7 @@ impl Signing {
     }
 
     /// A button for whoever does not agree.
-    pub(crate) fn with_decline_button(self, otherwise: Markup) -> Self {
+    pub(crate) fn with_decline_button(self, otherwise: Html) -> Self {
         Self { otherwise, ..self }
     }
 
@@ -130,7 +130,7 @@ impl Signing {
                     @if !items.is_empty() { (cases) (parts::item_cards(v, &items)) }
                 }
                 (effect)
-                @if !self.about.0.is_empty() { (parts::section_html(v.translate("sign-for-your-information"), &self.about)) }
+                @if !parts::is_blank(&self.about) { (parts::section_html(v.translate("sign-for-your-information"), &self.about)) }
                 details.box { summary { (v.translate("ui-very-text-key-signs")) } p.small.dim { (v.translate("sign-very-text-help")) } (text) }
             }
             .box.signing {
@@ -202,7 +202,7 @@ impl Text {
     }
 
     /// A form around a button, which a passkey signs before it is sent to this address.
-    pub(crate) fn passkey_form_html(&self, v: &PageRequest, rp_id: &str, inside: Markup) -> Markup {
+    pub(crate) fn passkey_form_html(&self, v: &PageRequest, rp_id: &str, inside: Html) -> Html {
         self.passkey_form_for_credentials(v, rp_id, &v.me.credential_ids, inside)
     }
 
@@ -212,8 +212,8 @@ impl Text {
         v: &PageRequest,
         rp_id: &str,
         credentials: &[Bytes],
-        inside: Markup,
-    ) -> Markup {
+        inside: Html,
+    ) -> Html {
         let credentials: Vec<_> = credentials.iter().map(hex::encode).collect();
         html! {
             form.stack method="post" action=(v.current_address()) data-sign data-rp=(rp_id) data-credentials=(credentials.join(" ")) {
@@ -230,14 +230,14 @@ impl Text {
         }
     }
 
-    fn hidden_fields_html(&self) -> Markup {
+    fn hidden_fields_html(&self) -> Html {
         html! { input type="hidden" name=(ASSENT_KEY) value=(self.key); input type="hidden" name="_time" value=(self.time.0); }
     }
 }
 
-impl Render for Text {
-    fn render(&self) -> Markup {
-        html! { pre #assent translate="no" { (parts::text_with_unseen_marked_html(&self.text)) } }
+impl ToHtml for Text {
+    fn append_html_to(&self, output: &mut Output) {
+        output.push(html! { pre #assent translate="no" { (parts::text_with_unseen_marked_html(&self.text)) } });
     }
 }
 
@@ -276,7 +276,7 @@ fn describe_signed_line(v: &PageRequest, line: &Message, items: &[Item]) -> Stri
 }
 
 /// The cases of the signed items. Like the items' names they come from the catalogue, so no requester can claim another case.
-async fn fetch_item_cases_html(v: &PageRequest, items: &[Item]) -> Markup {
+async fn fetch_item_cases_html(v: &PageRequest, items: &[Item]) -> Html {
     let find =
         |item: &Item| v.call_cluster(SearchItemsRequest { text: hex::encode(&item.item_id), ..Default::default() });
     let calls: Vec<_> = items.iter().filter(|item| item.size_bytes > 0).map(find).collect();

@@ -1,7 +1,7 @@
 //! Times as people read them: always in Beijing, whatever the browser's zone is. Instants are milliseconds since 1970.
 
 use jiff::{Timestamp, civil::DateTime};
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_types::MediaType;
 pub(crate) use strongroom_types::time::DAY_MS;
 use strongroom_types::{CHINA, UnixMillis};
@@ -11,16 +11,16 @@ use crate::reply::Stop;
 use crate::words::t;
 
 /// 今天 17:30, 昨天 16:42, 12-15 09:05 or 2025-12-15 09:05; in full on hover and in print. Nothing for 0.
-pub(crate) fn short_time_html(v: &PageRequest, ms: i64) -> Markup {
+pub(crate) fn short_time_html(v: &PageRequest, ms: i64) -> Html {
     day_and_time_html(v, ms, "%H:%M")
 }
 
 /// Like [`short_time_html`], where the minute does not tell two things apart.
-pub(crate) fn short_time_with_seconds_html(v: &PageRequest, ms: i64) -> Markup {
+pub(crate) fn short_time_with_seconds_html(v: &PageRequest, ms: i64) -> Html {
     day_and_time_html(v, ms, "%H:%M:%S")
 }
 
-fn day_and_time_html(v: &PageRequest, ms: i64, clock: &str) -> Markup {
+fn day_and_time_html(v: &PageRequest, ms: i64, clock: &str) -> Html {
     let now = v.now().0;
     let near =
         [(0, v.translate("ui-today")), (-DAY_MS, v.translate("ui-yesterday")), (DAY_MS, v.translate("ui-tomorrow"))];

@@ -9,7 +9,7 @@ use axum::Router;
 use axum::extract::{Request, State as With};
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 use strongroom_client::Failure;
 use strongroom_files::file;
 use strongroom_i18n::Lang;
@@ -129,7 +129,7 @@ pub fn describe_header_indicators(status: &Status) -> [(Message, bool); 3] {
     ]
 }
 
-fn render_page(status: &Status, lang: Lang) -> Markup {
+fn render_page(status: &Status, lang: Lang) -> Html {
     let title = lang.render(&msg!("wall-title", unit = status.unit));
     html! {
         (DOCTYPE)
@@ -159,7 +159,7 @@ fn render_page(status: &Status, lang: Lang) -> Markup {
     }
 }
 
-fn render_tile(tile: &Tile, lang: Lang) -> Markup {
+fn render_tile(tile: &Tile, lang: Lang) -> Html {
     let (class, sign) = match tile.state {
         TileColour::Idle => ("idle", "○"),
         TileColour::Reading => ("reading", "↓"),

@@ -1,6 +1,6 @@
 //! The dark and the silent stretches of an item, in the same words on every page.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_proto::catalog::Item;
 use strongroom_proto::ingest::Pause;
 use strongroom_types::MediaType;
@@ -42,7 +42,7 @@ impl Blank {
     }
 
     /// The stretches by their positions. It says so where there is none, and where nobody has looked.
-    pub(crate) fn stretches_html(self, v: &PageRequest, item: &Item) -> Markup {
+    pub(crate) fn stretches_html(self, v: &PageRequest, item: &Item) -> Html {
         let can_have = item.media_type() == Some(MediaType::Video)
             || (item.media_type() == Some(MediaType::Audio) && self == Self::Silent);
         html! { @match self.stretches_in_item(item) {

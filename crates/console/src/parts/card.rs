@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_i18n::naming;
 use strongroom_profile::act::Act;
 use strongroom_proto::catalog::Item;
@@ -30,12 +30,12 @@ use crate::words::t;
 pub(crate) const SAMPLE_MAX: usize = 3;
 
 /// An item's card. [`PageRequest::fetch_items_for_cards`] or [`PageRequest::prepare_cards`] has found out what it says.
-pub(crate) fn item_card(v: &PageRequest, item: &Item) -> Markup {
+pub(crate) fn item_card(v: &PageRequest, item: &Item) -> Html {
     html! { .film { (thumbnail_or_placeholder(v, item)) (card_text_html(v, item, &html! {})) } }
 }
 
 /// The cards of these items, from the earliest on.
-pub(crate) fn item_cards(v: &PageRequest, items: &[Item]) -> Markup {
+pub(crate) fn item_cards(v: &PageRequest, items: &[Item]) -> Html {
     let mut by_time: Vec<_> = items.iter().collect();
     by_time.sort_by_cached_key(|one| (one.size_bytes == 0, cached_hit_or_fallback(v, one).started_unix_ms));
     html! {
@@ -45,7 +45,7 @@ pub(crate) fn item_cards(v: &PageRequest, items: &[Item]) -> Markup {
 }
 
 /// The card of an item that the page has looked up.
-pub(crate) fn item_card_by_id(v: &PageRequest, id: &[u8]) -> Markup {
+pub(crate) fn item_card_by_id(v: &PageRequest, id: &[u8]) -> Html {
     item_card(v, &cached_item_or_bare(v, id))
 }
 
@@ -58,7 +58,7 @@ pub(crate) async fn prefetch_first_cards(v: &PageRequest, lists: &[&[Bytes]]) {
 }
 
 /// The cards of the first few of these items, for a row of a list.
-pub(crate) fn first_few_cards_html(v: &PageRequest, ids: &[Bytes]) -> Markup {
+pub(crate) fn first_few_cards_html(v: &PageRequest, ids: &[Bytes]) -> Html {
     let shown: Vec<_> = ids.iter().take(SAMPLE_MAX).map(|id| cached_item_or_bare(v, id)).collect();
     html! {
         @if !shown.is_empty() { (item_cards(v, &shown)) }
@@ -67,7 +67,7 @@ pub(crate) fn first_few_cards_html(v: &PageRequest, ids: &[Bytes]) -> Markup {
 }
 
 /// An item's name as a link to its page, where a line has no room for its card.
-pub(crate) fn item_link(v: &PageRequest, item: &Item) -> Markup {
+pub(crate) fn item_link(v: &PageRequest, item: &Item) -> Html {
     html! { (link_if_allowed(v, &item_address(&item.item_id), &item_name(v, item))) " " (warning_tags(v, item)) }
 }
 
@@ -95,7 +95,7 @@ pub(crate) fn display_or_file_name(item: &Item) -> String {
 
 /// A sentence of the cluster with names in place of the ids of the page's items, and any other id as a detail. It is for this
 /// reader only, since another may not be allowed those names.
-pub(crate) fn replace_ids_with_names(v: &PageRequest, text: &str) -> Markup {
+pub(crate) fn replace_ids_with_names(v: &PageRequest, text: &str) -> Html {
     let known = described::item_ids_in_text(text).into_iter().filter_map(|id| cached_item(v, id.as_bytes()));
     let named = known.fold(text.to_owned(), |text, item| {
         text.replace(&hex::encode(&item.item_id), &t!(v, "films-quoted", name = item_name(v, &item)))
@@ -110,7 +110,7 @@ pub(crate) fn replace_ids_with_names(v: &PageRequest, text: &str) -> Markup {
 }
 
 /// Everything of a card but its picture. `more` is what a screen has to add.
-pub(crate) fn card_text_html(v: &PageRequest, item: &Item, more: &Markup) -> Markup {
+pub(crate) fn card_text_html(v: &PageRequest, item: &Item, more: &Html) -> Html {
     let about = cached_hit_or_fallback(v, item);
     let address = item_address(&item.item_id);
     let marked = |text: &str| highlight_matches(text, &about.matches);
@@ -130,7 +130,7 @@ pub(crate) fn card_text_html(v: &PageRequest, item: &Item, more: &Markup) -> Mar
 }
 
 /// An item's picture, or what stands in its place. Under a request, a click on it begins the view.
-pub(crate) fn thumbnail_or_placeholder(v: &PageRequest, item: &Item) -> Markup {
+pub(crate) fn thumbnail_or_placeholder(v: &PageRequest, item: &Item) -> Html {
     match cached_visibility(v, item) {
         Some(Sight::Free) => html! { .shot.no-print { (preview_canvas_html(v, item)) } },
         Some(Sight::Under { request, has_picture }) => {
@@ -156,7 +156,7 @@ pub(crate) fn cached_visibility(v: &PageRequest, item: &Item) -> Option<Sight> {
 }
 
 /// A picture as the button that begins the view at this address.
-pub(crate) fn play_button(v: &PageRequest, item: &Item, address: &str, inside: &Markup) -> Markup {
+pub(crate) fn play_button(v: &PageRequest, item: &Item, address: &str, inside: &Html) -> Html {
     v.lock_notes().has_pictures = true;
     html! {
         button.shot.no-print form="watch" formaction=(address) {
@@ -168,7 +168,7 @@ pub(crate) fn play_button(v: &PageRequest, item: &Item, address: &str, inside: &
 }
 
 /// The place of the picture of an item that the person may view.
-pub(crate) fn preview_canvas_html(v: &PageRequest, item: &Item) -> Markup {
+pub(crate) fn preview_canvas_html(v: &PageRequest, item: &Item) -> Html {
     v.lock_notes().has_pictures = true;
     let may_have_picture =
         item.media_type.is_empty() || matches!(item.media_type(), Some(MediaType::Video | MediaType::Photo));
@@ -191,7 +191,7 @@ pub(crate) fn item_duration_text(v: &PageRequest, item: &Item) -> String {
 }
 
 /// A text with what the search found in it.
-pub(crate) fn highlight_matches(text: &str, matches: &[String]) -> Markup {
+pub(crate) fn highlight_matches(text: &str, matches: &[String]) -> Html {
     let first_in = |text: &str| {
         matches.iter().filter(|one| !one.is_empty()).filter_map(|one| Some((text.find(one)?, one.len()))).min()
     };
@@ -228,7 +228,7 @@ fn disambiguate_name(v: &PageRequest, words: String, item: &Item, twins: &Twins)
     Vec::from_iter([words].into_iter().chain(camera).chain(number)).join(" ")
 }
 
-fn warning_tags(v: &PageRequest, item: &Item) -> Markup {
+fn warning_tags(v: &PageRequest, item: &Item) -> Html {
     html! {
         @if let Some(loss) = &item.loss { (lost_or_damaged_tag(v, loss)) }
         @if item.withdrawn_record_seq > 0 { (tag_html(Tone::Amber, v.translate("ui-item-withdrawn"))) }

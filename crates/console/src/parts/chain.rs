@@ -1,6 +1,6 @@
 //! The steps of a matter in a row: which are taken, whose turn it is, and what comes then.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::page_request::PageRequest;
 
@@ -8,7 +8,7 @@ pub(crate) struct Step {
     pub(crate) progress: Progress,
     pub(crate) title: String,
     /// Short lines under the title: who, when, which record.
-    pub(crate) lines: Vec<Markup>,
+    pub(crate) lines: Vec<Html>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub(crate) enum Progress {
 }
 
 /// The steps in a box of their own.
-pub(crate) fn steps_box(v: &PageRequest, steps: &[Step]) -> Markup {
+pub(crate) fn steps_box(v: &PageRequest, steps: &[Step]) -> Html {
     html! {
         ol.box.chain { @for (number, step) in (1_u32..).zip(steps) {
             @let (class, mark, said) = match step.progress {

@@ -1,7 +1,7 @@
 //! Details: ids, record numbers and rule ids. Auditors and operators need them, and clerks do not, so a page has them and shows
 //! them only when the bar's switch is on.
 
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 
 use strongroom_types::Rule;
 
@@ -20,12 +20,12 @@ const CITATIONS: [(&str, &str); 6] = [
 ];
 
 /// Something that only shows with the details.
-pub(crate) fn detail_only_html(inside: impl Render) -> Markup {
+pub(crate) fn detail_only_html(inside: impl ToHtml) -> Html {
     html! { span.detail { (inside) } }
 }
 
 /// A text in which every id, digest and passing citation of a record is a detail. A fold shows other details, but not these.
-pub(crate) fn mark_ids_as_details(text: &str) -> Markup {
+pub(crate) fn mark_ids_as_details(text: &str) -> Html {
     let mut pieces = Vec::new();
     let mut rest = text;
     while let Some((start, end)) = first_record_citation_range(rest) {
@@ -48,7 +48,7 @@ fn first_record_citation_range(text: &str) -> Option<(usize, usize)> {
     })
 }
 
-fn mark_hex_ids_as_details(text: &str) -> Markup {
+fn mark_hex_ids_as_details(text: &str) -> Html {
     html! { @for piece in text.split_inclusive(|letter: char| !letter.is_ascii_alphanumeric()) {
         @let word = piece.trim_end_matches(|letter: char| !letter.is_ascii_alphanumeric());
         @if is_hex_id(word) { span.detail.id { (word) } (piece[word.len()..]) } @else { (piece) }
@@ -61,7 +61,7 @@ pub(crate) fn contains_hex_id(text: &str) -> bool {
 }
 
 /// The regulation and the article that a rule's id names, with the id as a detail.
-pub(crate) fn regulation_and_article_html(v: &PageRequest, rule: &str) -> Markup {
+pub(crate) fn regulation_and_article_html(v: &PageRequest, rule: &str) -> Html {
     html! {
         @if let Some(regulation) = regulation_of_rule(v, rule) { (t!(v, "ui-regulation-title", title = regulation.title.as_str())) }
         (article_html(v, rule))
@@ -69,7 +69,7 @@ pub(crate) fn regulation_and_article_html(v: &PageRequest, rule: &str) -> Markup
 }
 
 /// The article alone, for a column of a table.
-pub(crate) fn article_html(v: &PageRequest, rule: &str) -> Markup {
+pub(crate) fn article_html(v: &PageRequest, rule: &str) -> Html {
     let is_part = regulation_of_rule(v, rule).is_some_and(|regulation| !regulation.has_articles);
     html! {
         @if let Some(number) = article_number(rule) {
@@ -81,8 +81,9 @@ pub(crate) fn article_html(v: &PageRequest, rule: &str) -> Markup {
 }
 
 /// Whether this is one detail and nothing else. Its head or name is then a detail too.
-pub(super) fn is_only_detail_markup(markup: &Markup) -> bool {
-    let Some(inside) = markup.0.strip_prefix(r#"<span class="detail">"#) else { return false };
+pub(super) fn is_only_detail_markup(piece: &Html) -> bool {
+    let markup = super::markup_of(piece);
+    let Some(inside) = markup.strip_prefix(r#"<span class="detail">"#) else { return false };
     let mut open = 1;
     let mut pieces = inside.split_inclusive("</span>");
     let is_closed = pieces.any(|piece| {
@@ -122,15 +123,16 @@ mod tests {
     fn an_id_in_a_sentence_is_a_detail_and_a_persons_number_is_not() {
         let id = "0f".repeat(16);
         assert_eq!(
-            mark_ids_as_details(&format!("资料 {id}，<证号> 350203199001011234")).0,
+            mark_ids_as_details(&format!("资料 {id}，<证号> 350203199001011234")).into_string(),
             format!(r#"资料 <span class="detail id">{id}</span>，&lt;证号&gt; 350203199001011234"#)
         );
     }
 
     #[test]
     fn a_record_is_a_detail_where_the_sentence_can_do_without_it() {
-        let shown =
-            |text| mark_ids_as_details(text).0.replace(r#"<span class="detail id">"#, "[").replace("</span>", "]");
+        let shown = |text| {
+            mark_ids_as_details(text).into_string().replace(r#"<span class="detail id">"#, "[").replace("</span>", "]")
+        };
         assert_eq!(
             shown("H 有效（存证条目 #4）；已延长（无期限，存证条目 #53）"),
             "H 有效[（存证条目 #4）]；已延长（无期限[，存证条目 #53]）"

@@ -1,6 +1,6 @@
 //! What a step will open or free, shown before it is taken.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_client::LooseningCall;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::plan::{ItemEffect, PreviewEffectRequest, PreviewEffectResponse};
@@ -31,14 +31,14 @@ pub(crate) async fn confirm_effect_and_submit(
 }
 
 /// The section of a signing page. It is empty for a call that will be refused, which then says why.
-pub(crate) async fn effect_section(v: &PageRequest, asked: PreviewEffectRequest) -> Result<Markup, Stop> {
+pub(crate) async fn effect_section(v: &PageRequest, asked: PreviewEffectRequest) -> Result<Html, Stop> {
     Ok(match Box::pin(v.client.preview_effect(asked)).await? {
         Some(effect) if effect.refused => html! {},
         effect => parts::section_html(v.translate("ui-what-it-opens-or-frees"), fetch_effect_html(v, effect).await),
     })
 }
 
-async fn fetch_effect_html(v: &PageRequest, effect: Option<PreviewEffectResponse>) -> Markup {
+async fn fetch_effect_html(v: &PageRequest, effect: Option<PreviewEffectResponse>) -> Html {
     let Some(effect) = effect else { return parts::callout(Tone::Amber, v.render_message(&msg!("effect-unknown"))) };
     let ids: Vec<_> = effect.items.iter().map(|one| one.item_id.clone()).collect();
     let items = v.fetch_items_for_cards(&ids).await;

@@ -1,6 +1,6 @@
 //! Parts shared by the pages of batches, cases, devices and other matters.
 
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 use strongroom_client::ClientError;
 use strongroom_proto::UNNAMED_HOLD;
 use strongroom_types::{Message, Reason, msg};
@@ -18,7 +18,7 @@ pub(crate) fn table_with_translated_heads(v: &PageRequest, id: &'static str) -> 
 }
 
 /// Links to the lists that belong together: each address with the id of its words.
-pub(crate) fn tab_links_html(v: &PageRequest, tabs: &[(&str, &'static str)]) -> Markup {
+pub(crate) fn tab_links_html(v: &PageRequest, tabs: &[(&str, &'static str)]) -> Html {
     html! {
         .tabs { @for (address, id) in tabs {
             @if v.may_open(address) {
@@ -34,12 +34,12 @@ pub(crate) fn address_by_kind_and_id(kind: &str, id: &str) -> String {
 }
 
 /// Its name as a link to that address.
-pub(crate) fn link_by_id(v: &PageRequest, kind: &str, id: &str) -> Markup {
+pub(crate) fn link_by_id(v: &PageRequest, kind: &str, id: &str) -> Html {
     parts::link_if_allowed(v, &address_by_kind_and_id(kind, id), id)
 }
 
 /// The holds on an item, each as a link if it is named to this reader.
-pub(crate) fn hold_links(v: &PageRequest, names: &[String]) -> Markup {
+pub(crate) fn hold_links(v: &PageRequest, names: &[String]) -> Html {
     html! { @for name in names { div {
         @if name == UNNAMED_HOLD { (v.render_message(&msg!("label-unnamed-hold"))) } @else { (link_by_id(v, "hold", name)) }
     } } }
@@ -56,7 +56,7 @@ pub(crate) fn choices_from_codes(v: &PageRequest, set: &'static str, codes: &[&s
 }
 
 /// A state as a tag. A state that waits for somebody is amber.
-pub(crate) fn state_tag(v: &PageRequest, set: &'static str, code: &str) -> Markup {
+pub(crate) fn state_tag(v: &PageRequest, set: &'static str, code: &str) -> Html {
     let tone = match code {
         "" => return html! {},
         // A deadline that has not begun asks nothing of anybody.
@@ -71,17 +71,17 @@ pub(crate) fn state_tag(v: &PageRequest, set: &'static str, code: &str) -> Marku
     parts::tag_html(tone, code_in_words(v, set, code))
 }
 
-pub(crate) fn finding_tags(v: &PageRequest, findings: &[String]) -> Markup {
+pub(crate) fn finding_tags(v: &PageRequest, findings: &[String]) -> Html {
     html! { @for finding in findings { (parts::tag_html(Tone::Amber, v.translate_code("finding", finding))) } }
 }
 
 /// A cell of two lines, the second one smaller.
-pub(crate) fn two_line_cell_html(first: impl Render, second: impl Render) -> Markup {
+pub(crate) fn two_line_cell_html(first: impl ToHtml, second: impl ToHtml) -> Html {
     html! { div { (first) } .small.dim { (second) } }
 }
 
 /// Who took a step, when, and by which record.
-pub(crate) fn step_signer_html(v: &PageRequest, by: &str, at_ms: i64, seq: u64) -> Markup {
+pub(crate) fn step_signer_html(v: &PageRequest, by: &str, at_ms: i64, seq: u64) -> Html {
     two_line_cell_html(
         parts::user_text_html(by),
         html! { (time::short_time_html(v, at_ms)) " " (parts::ledger_record_link(v, seq)) },
@@ -94,13 +94,13 @@ pub(crate) struct Steps(Vec<Step>);
 
 impl Steps {
     /// Adds a step with who has taken it, or else with what it waits for.
-    pub(crate) fn add_step(mut self, title: &str, taken: Option<Markup>, waits: &str) -> Self {
+    pub(crate) fn add_step(mut self, title: &str, taken: Option<Html>, waits: &str) -> Self {
         let progress = match taken {
             Some(_) => Progress::Done,
             None if self.0.iter().all(|step| step.progress == Progress::Done) => Progress::Now,
             None => Progress::Later,
         };
-        self.0.push(Step { progress, title: title.to_owned(), lines: vec![taken.unwrap_or_else(|| waits.render())] });
+        self.0.push(Step { progress, title: title.to_owned(), lines: vec![taken.unwrap_or_else(|| waits.to_html())] });
         self
     }
 
@@ -114,7 +114,7 @@ impl Steps {
         self
     }
 
-    pub(crate) fn into_html(self, v: &PageRequest) -> Markup {
+    pub(crate) fn into_html(self, v: &PageRequest) -> Html {
         parts::steps_box(v, &self.0)
     }
 }
@@ -139,7 +139,7 @@ pub(crate) fn is_form_confirmed(v: &PageRequest) -> bool {
 pub(crate) const CONFIRMED: &str = "confirmed";
 
 /// Says what a form that was sent would do, with a button that sends it again for good.
-pub(crate) fn confirmation_page(v: &PageRequest, title: &str, back: &str, effects: Markup) -> Answer {
+pub(crate) fn confirmation_page(v: &PageRequest, title: &str, back: &str, effects: Html) -> Answer {
     Page::new(title).with_html_beside_title(parts::tag_html(Tone::Amber, v.translate("ui-not-done-yet"))).into_answer(html! {
         form.box.form method="post" action=(v.current_address()) {
             (v.form_key_input_html())

@@ -6,14 +6,14 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use strongroom_profile::act::Act;
 use strongroom_types::{Reason, Refusal};
 
 use crate::may::{self, View};
 use crate::offer::{Button, Look, Offer};
 use crate::page_request::PageRequest;
-use crate::parts::{Tone, callout, replace_ids_with_names, rule_quote_html, user_text_html};
+use crate::parts::{Tone, callout, markup_of, replace_ids_with_names, rule_quote_html, user_text_html};
 use crate::reply::Page;
 use crate::routing::RouteMethod;
 use crate::url;
@@ -55,7 +55,7 @@ impl<'a> Actions<'a> {
         if makes_sense { add(self) } else { self }
     }
 
-    pub(crate) fn into_html(self) -> Markup {
+    pub(crate) fn into_html(self) -> Html {
         render_or_defer(self.v, Offer::Buttons(self.buttons))
     }
 
@@ -68,7 +68,7 @@ impl<'a> Actions<'a> {
 }
 
 /// A link; only its words for somebody who may not follow it.
-pub(crate) fn link_if_allowed(v: &PageRequest, address: &str, words: &str) -> Markup {
+pub(crate) fn link_if_allowed(v: &PageRequest, address: &str, words: &str) -> Html {
     if words.is_empty() || !v.may_open(address) {
         return user_text_html(words);
     }
@@ -76,22 +76,22 @@ pub(crate) fn link_if_allowed(v: &PageRequest, address: &str, words: &str) -> Ma
     render_or_defer(v, Offer::Either { address: address.to_owned(), allowed, refused: user_text_html(words) })
 }
 
-pub(crate) fn secondary_button(v: &PageRequest, address: &str, words: &str) -> Markup {
+pub(crate) fn secondary_button(v: &PageRequest, address: &str, words: &str) -> Html {
     Actions::new(v).with_secondary_button(address, words).into_html()
 }
 
 /// Like [`secondary_button`], for the usual next step.
-pub(crate) fn main_button(v: &PageRequest, address: &str, words: &str) -> Markup {
+pub(crate) fn main_button(v: &PageRequest, address: &str, words: &str) -> Html {
     Actions::new(v).with_primary_button(address, words).into_html()
 }
 
 /// Like [`secondary_button`], for what leads to a signature.
-pub(crate) fn sign_button(v: &PageRequest, address: &str, words: &str) -> Markup {
+pub(crate) fn sign_button(v: &PageRequest, address: &str, words: &str) -> Html {
     Actions::new(v).with_signing_button(address, words).into_html()
 }
 
 /// A button that does something at once, by POST.
-pub(crate) fn post_button(v: &PageRequest, address: &str, words: &str) -> Markup {
+pub(crate) fn post_button(v: &PageRequest, address: &str, words: &str) -> Html {
     match is_post_route(v, address) {
         true => secondary_button(v, address, words),
         false => html_if_allowed(v, address, post_form_html(v, address, "btn", words)),
@@ -99,7 +99,7 @@ pub(crate) fn post_button(v: &PageRequest, address: &str, words: &str) -> Markup
 }
 
 /// Anything that is shown only if the action at this address is allowed.
-pub(crate) fn html_if_allowed(v: &PageRequest, address: &str, allowed: Markup) -> Markup {
+pub(crate) fn html_if_allowed(v: &PageRequest, address: &str, allowed: Html) -> Html {
     let either = Offer::Either { address: address.to_owned(), allowed, refused: html! {} };
     if v.may_open(address) {
         render_or_defer(v, either)
@@ -109,7 +109,7 @@ pub(crate) fn html_if_allowed(v: &PageRequest, address: &str, allowed: Markup) -
 }
 
 /// A button that a screen draws itself. If it is refused, the page says why, as for any other.
-pub(crate) fn custom_button_if_allowed(v: &PageRequest, address: &str, words: &str, allowed: Markup) -> Markup {
+pub(crate) fn custom_button_if_allowed(v: &PageRequest, address: &str, words: &str, allowed: Html) -> Html {
     let either = Offer::Either { address: address.to_owned(), allowed, refused: secondary_button(v, address, words) };
     if v.may_open(address) {
         render_or_defer(v, either)
@@ -118,14 +118,14 @@ pub(crate) fn custom_button_if_allowed(v: &PageRequest, address: &str, words: &s
     }
 }
 
-pub(crate) fn request_view_button(v: &PageRequest, item_ids: &[Bytes]) -> Markup {
+pub(crate) fn request_view_button(v: &PageRequest, item_ids: &[Bytes]) -> Html {
     let ids: Vec<_> = item_ids.iter().map(hex::encode).collect();
     let query: Vec<_> = [("act", "view")].into_iter().chain(ids.iter().map(|id| ("item", id.as_str()))).collect();
     main_button(v, &url::with_query("/requests/new", &query), v.translate("player-ask-to-view-it"))
 }
 
 /// The cause of a refusal and its remedy, in small print.
-pub(crate) fn refusal_small_print(v: &PageRequest, refusal: &Refusal) -> Markup {
+pub(crate) fn refusal_small_print(v: &PageRequest, refusal: &Refusal) -> Html {
     html! { span.small.dim { (cause_and_remedy_html(v, refusal)) } }
 }
 
@@ -163,30 +163,31 @@ pub(crate) async fn warn_if_form_would_be_refused(v: &PageRequest, page: &mut Pa
     }
 }
 
-fn render_or_defer(v: &PageRequest, offer: Offer) -> Markup {
+fn render_or_defer(v: &PageRequest, offer: Offer) -> Html {
     if offer_addresses(&offer).iter().all(|address| may::action_for_address(v, address).is_none()) {
         return Settling::default().render_offer(v, offer);
     }
     let mut notes = v.lock_notes();
     notes.unsettled.push(offer);
-    PreEscaped(format!("{OPENING}{}{CLOSING}", notes.unsettled.len() - 1))
+    Html::from_already_escaped(format!("{OPENING}{}{CLOSING}", notes.unsettled.len() - 1))
 }
 
 /// What is drawn can hold further offers, such as the other way after a refusal. They take another round.
-async fn resolve_offers(v: &PageRequest, pieces: &mut [&mut Markup]) -> Settling {
+async fn resolve_offers(v: &PageRequest, pieces: &mut [&mut Html]) -> Settling {
     let mut settling = Settling::default();
-    while pieces.iter().any(|piece| piece.0.contains(OPENING)) {
+    while pieces.iter().any(|piece| markup_of(piece).contains(OPENING)) {
         let offers = v.lock_notes().unsettled.clone();
         settling.fetch_verdicts(v, &offers).await;
         for piece in &mut *pieces {
-            let mut parts = piece.0.split(OPENING);
+            let markup = markup_of(piece);
+            let mut parts = markup.split(OPENING);
             let mut drawn = parts.next().unwrap_or_default().to_owned();
             for (index, rest) in parts.filter_map(|part| part.split_once(CLOSING)) {
                 let offer = index.parse().ok().and_then(|index: usize| offers.get(index));
-                drawn.extend(offer.map(|offer| settling.render_offer(v, offer.clone()).0));
+                drawn.extend(offer.map(|offer| settling.render_offer(v, offer.clone()).into_string()));
                 drawn.push_str(rest);
             }
-            piece.0 = drawn;
+            **piece = Html::from_already_escaped(drawn);
         }
     }
     settling
@@ -197,7 +198,7 @@ struct Settling {
     /// By address.
     verdicts: BTreeMap<String, View>,
     /// The buttons that were left out, each with the reason.
-    refused: Vec<(Button, Markup)>,
+    refused: Vec<(Button, Html)>,
     /// The cluster gave no verdicts, so the buttons go by the person's roles.
     has_failed: bool,
 }
@@ -221,7 +222,7 @@ impl Settling {
         new.filter_map(|address| Some((address.to_owned(), may::action_for_address(v, address)?))).collect()
     }
 
-    fn render_offer(&mut self, v: &PageRequest, offer: Offer) -> Markup {
+    fn render_offer(&mut self, v: &PageRequest, offer: Offer) -> Html {
         match offer {
             Offer::Buttons(buttons) => self.render_and_collect_refused(v, buttons),
             Offer::Either { address, allowed, refused } => {
@@ -234,7 +235,7 @@ impl Settling {
         }
     }
 
-    fn render_and_collect_refused(&mut self, v: &PageRequest, buttons: Vec<Button>) -> Markup {
+    fn render_and_collect_refused(&mut self, v: &PageRequest, buttons: Vec<Button>) -> Html {
         let mut allowed = Vec::new();
         let mut ways = Vec::new();
         for button in buttons {
@@ -242,7 +243,11 @@ impl Settling {
                 Some(View::Refused(refusal)) => {
                     let why = cause_and_remedy_html(v, refusal);
                     ways.push(request_view_fallback_button(v, &button.address, refusal));
-                    if !self.refused.iter().any(|(known, said)| known.words == button.words && said.0 == why.0) {
+                    if !self
+                        .refused
+                        .iter()
+                        .any(|(known, said)| known.words == button.words && markup_of(said) == markup_of(&why))
+                    {
                         self.refused.push((button, why));
                     }
                 }
@@ -281,17 +286,17 @@ fn offer_addresses(offer: &Offer) -> Vec<&str> {
 }
 
 /// The way to ask for what a refused action lacks.
-fn request_view_fallback_button(v: &PageRequest, address: &str, refusal: &Refusal) -> Markup {
+fn request_view_fallback_button(v: &PageRequest, address: &str, refusal: &Refusal) -> Html {
     let view =
         may::action_for_address(v, address).filter(|it| it.act == Act::ViewBegin.name() && it.object_id.is_empty());
     let can_be_requested = [Reason::ApprovalMissing, Reason::Restricted].contains(&refusal.reason);
     match view {
         Some(view) if can_be_requested => request_view_button(v, &view.item_ids),
-        _ => Markup::default(),
+        _ => Html::default(),
     }
 }
 
-fn button_html(v: &PageRequest, Button { address, words, .. }: &Button, class: &str) -> Markup {
+fn button_html(v: &PageRequest, Button { address, words, .. }: &Button, class: &str) -> Html {
     if is_post_route(v, address) {
         post_form_html(v, address, class, words)
     } else {
@@ -299,7 +304,7 @@ fn button_html(v: &PageRequest, Button { address, words, .. }: &Button, class: &
     }
 }
 
-fn post_form_html(v: &PageRequest, address: &str, class: &str, words: &str) -> Markup {
+fn post_form_html(v: &PageRequest, address: &str, class: &str, words: &str) -> Html {
     html! { form.inline method="post" action=(address) { (v.form_key_input_html()) button class=(class) { (words) } } }
 }
 
@@ -308,7 +313,7 @@ fn is_post_route(v: &PageRequest, address: &str) -> bool {
 }
 
 /// The cause and the remedy.
-fn cause_and_remedy_html(v: &PageRequest, refusal: &Refusal) -> Markup {
+fn cause_and_remedy_html(v: &PageRequest, refusal: &Refusal) -> Html {
     let parts = [&refusal.message, &refusal.remedy].map(|message| v.render_message(message));
     // A cause can end with the full stop of a quoted article.
     let parts = parts.iter().map(|part| part.trim_end_matches('。')).filter(|part| !part.is_empty());

@@ -1,6 +1,6 @@
 //! A table that is the same on the page, in CSV and in XLSX. What people typed is text in all three, and never a formula.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use rust_xlsxwriter::{Format, Workbook, XlsxError};
 use strongroom_i18n::cell::{Cell as Typed, Columns};
 use strongroom_i18n::pages;
@@ -31,7 +31,7 @@ pub(crate) enum Cell {
     /// With the address at which it is explained, if any.
     Number(u64, Option<String>),
     /// A text for the files, and what the page shows in its place.
-    Shown(String, Markup),
+    Shown(String, Html),
     /// A part of a whole, in percent. Of nothing there is no share.
     Share(u64, u64),
 }
@@ -112,7 +112,7 @@ impl Sheet {
     }
 
     /// Links to this page as a file.
-    pub(crate) fn download_buttons(v: &PageRequest) -> Markup {
+    pub(crate) fn download_buttons(v: &PageRequest) -> Html {
         html! {
             a.btn href=(v.address_with_param("format", "xlsx")) { (v.translate("ui-export-xlsx")) }
             a.btn href=(v.address_with_param("format", "csv")) { (v.translate("ui-export-csv")) }

@@ -1,6 +1,6 @@
 //! Rows under heads, and facts beside their names.
 
-use maud::{Markup, Render, html};
+use maud::{Html, Output, ToHtml, html};
 use strongroom_i18n::cell::{Cell, Columns, Fields};
 use strongroom_i18n::pages;
 
@@ -19,8 +19,8 @@ pub(crate) use cells;
 pub(crate) struct Table {
     heads: Vec<String>,
     numbers: Vec<usize>,
-    rows: Vec<Vec<Markup>>,
-    pages: Markup,
+    rows: Vec<Vec<Html>>,
+    pages: Html,
     /// The sentence of an empty page while the list goes on.
     unfinished: Option<&'static str>,
 }
@@ -49,7 +49,7 @@ impl Table {
         Self { numbers: columns.to_vec(), ..self }
     }
 
-    pub(crate) fn with_rows(mut self, rows: impl IntoIterator<Item = Vec<Markup>>) -> Self {
+    pub(crate) fn with_rows(mut self, rows: impl IntoIterator<Item = Vec<Html>>) -> Self {
         self.rows.extend(rows);
         self
     }
@@ -71,19 +71,19 @@ impl Table {
     }
 
     /// The same links, for a list that is no table.
-    pub(crate) fn page_links(v: &PageRequest, token: &[u8]) -> Markup {
+    pub(crate) fn page_links(v: &PageRequest, token: &[u8]) -> Html {
         Self::default().with_page_links(v, token).pages
     }
 
     /// The table; without rows the sentence `empty`, which says why and what comes next.
-    pub(crate) fn into_html(self, empty: &str) -> Markup {
+    pub(crate) fn into_html(self, empty: &str) -> Html {
         let has_only_details = |column: &usize| {
-            let mut filled = self.rows.iter().filter_map(|row| row.get(*column)).filter(|cell| !cell.0.is_empty());
+            let mut filled = self.rows.iter().filter_map(|row| row.get(*column)).filter(|cell| !parts::is_blank(cell));
             filled.next().is_some_and(is_only_detail_markup) && filled.all(is_only_detail_markup)
         };
         let details: Vec<_> = (0..self.heads.len()).filter(has_only_details).collect();
         // A picture has no baseline to share with the other cells.
-        let has_cards = self.rows.iter().flatten().any(|cell| cell.0.contains(r#"<div class="film">"#));
+        let has_cards = self.rows.iter().flatten().any(|cell| parts::markup_of(cell).contains(r#"<div class="film">"#));
         let class = |column| {
             if details.contains(&column) { Some("detail") } else { self.numbers.contains(&column).then_some("number") }
         };
@@ -106,15 +106,15 @@ impl Table {
 
 /// Names with their values. A fact whose value is empty is left out.
 #[derive(Default)]
-pub(crate) struct Facts(Vec<(String, Markup)>);
+pub(crate) struct Facts(Vec<(String, Html)>);
 
 impl Facts {
     pub(crate) fn new() -> Self {
         Self::default()
     }
 
-    pub(crate) fn with_fact(mut self, name: &str, value: impl Render) -> Self {
-        self.0.push((name.to_owned(), value.render()));
+    pub(crate) fn with_fact(mut self, name: &str, value: impl ToHtml) -> Self {
+        self.0.push((name.to_owned(), value.to_html()));
         self
     }
 
@@ -130,22 +130,22 @@ impl Facts {
     }
 }
 
-impl Render for Facts {
-    fn render(&self) -> Markup {
-        let told = self.0.iter().filter(|(_, value)| !["", "<bdi></bdi>"].contains(&value.0.as_str()));
-        html! { dl.facts { @for (name, value) in told {
+impl ToHtml for Facts {
+    fn append_html_to(&self, output: &mut Output) {
+        let told = self.0.iter().filter(|(_, value)| !["", "<bdi></bdi>"].contains(&parts::markup_of(value).as_str()));
+        output.push(html! { dl.facts { @for (name, value) in told {
             @let class = is_only_detail_markup(value).then_some("detail");
             dt class=[class] { (name) } dd class=[class] { (value) }
-        } } }
+        } } });
     }
 }
 
-fn render_cell(v: &PageRequest, cell: &Cell) -> Markup {
+fn render_cell(v: &PageRequest, cell: &Cell) -> Html {
     match cell {
         Cell::Time(at) => time::short_time_html(v, at.0),
         Cell::Record(seq) => parts::ledger_record_link(v, *seq),
-        Cell::Size(bytes) => parts::format_size(*bytes).render(),
-        Cell::Code(set, code) => v.translate_code(set, code).render(),
-        other => Cell::render(other, v.lang).render(),
+        Cell::Size(bytes) => parts::format_size(*bytes).to_html(),
+        Cell::Code(set, code) => v.translate_code(set, code).to_html(),
+        other => Cell::render(other, v.lang).to_html(),
     }
 }

@@ -10,7 +10,7 @@ mod proposed;
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::act::Act;
 use strongroom_profile::words::{DISOWNED, Of};
 use strongroom_proto::activity::{Activity, ActivityReport, Deadline, ListActivitiesRequest, ShowActivityRequest};
@@ -144,7 +144,7 @@ async fn show(v: &PageRequest) -> Answer {
         })
 }
 
-async fn action_buttons(v: &PageRequest, one: &Activity, items: &[Item]) -> Result<Markup, Stop> {
+async fn action_buttons(v: &PageRequest, one: &Activity, items: &[Item]) -> Result<Html, Stop> {
     let may_exempt =
         v.has_role_for_act(Act::ActivityExempt) && v.fetch_unit_profile(&one.unit_id).await?.exemption.is_some();
     let with_activity = |path: &str| url::with_query(path, &[("activity", &one.activity_id)]);
@@ -170,7 +170,7 @@ async fn action_buttons(v: &PageRequest, one: &Activity, items: &[Item]) -> Resu
 }
 
 /// The open tasks, each with its button.
-fn open_tasks_html(v: &PageRequest, one: &Activity, report: &ActivityReport, items: &[Item]) -> Markup {
+fn open_tasks_html(v: &PageRequest, one: &Activity, report: &ActivityReport, items: &[Item]) -> Html {
     let mut rows = Vec::new();
     let mut add = |what: String, verb: &str, query: &[(&str, &str)], words: &str| {
         rows.push(cells![what, parts::main_button(v, &url::with_query(&action_address(v, verb), query), words)]);
@@ -238,7 +238,7 @@ fn film_card_with_notes(v: &PageRequest, report: &ActivityReport, item: &Item) -
 }
 
 /// What was attached and is no recording of this activity, such as an item that was taken out.
-fn uncounted_items_html(v: &PageRequest, report: &ActivityReport) -> Markup {
+fn uncounted_items_html(v: &PageRequest, report: &ActivityReport) -> Html {
     html! { @for one in report.items.iter().filter(|one| !one.counts) { p.small.dim {
         (time::short_time_html(v, one.corrected_start_unix_ms)) " " (parts::link_if_allowed(v, &parts::item_address(&one.item_id), &v.device_name(&one.device_id))) " "
         @if one.detached_because.is_empty() { (matter::finding_tags(v, &one.findings)) }
@@ -247,7 +247,7 @@ fn uncounted_items_html(v: &PageRequest, report: &ActivityReport) -> Markup {
 }
 
 /// Phases, times and corrections, in the order in which they were entered.
-fn phases_and_corrections_html(v: &PageRequest, one: &Activity) -> Markup {
+fn phases_and_corrections_html(v: &PageRequest, one: &Activity) -> Html {
     let opened = step_signer_html(v, &one.opened_by, one.opened_unix_ms, one.record_seq);
     let mut rows = BTreeMap::from([(
         one.record_seq,

@@ -6,7 +6,7 @@ mod review;
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use maud::{Markup, Render as _, html};
+use maud::{Html, ToHtml as _, html};
 use strongroom_profile::acts::{RecipientKind, RequestAct};
 use strongroom_profile::fields::RECIPIENT_KIND;
 use strongroom_proto::WireEnum as _;
@@ -161,7 +161,7 @@ async fn show(v: &PageRequest) -> Answer {
         })
 }
 
-async fn action_buttons(v: &PageRequest, case: &Case, items: &[Item]) -> Result<Markup, Stop> {
+async fn action_buttons(v: &PageRequest, case: &Case, items: &[Item]) -> Result<Html, Stop> {
     let profile = v.fetch_profile_of_items(items).await?;
     let transfer = profile.act_rule(RequestAct::Transfer, None);
     let goes_to_court =
@@ -204,8 +204,8 @@ async fn action_buttons(v: &PageRequest, case: &Case, items: &[Item]) -> Result<
         .into_html())
 }
 
-fn steps_html(v: &PageRequest, case: &Case) -> Markup {
-    let ended = (case.state() != CaseState::Open).then(|| code_in_words(v, "outcome", case.outcome_word()).render());
+fn steps_html(v: &PageRequest, case: &Case) -> Html {
+    let ended = (case.state() != CaseState::Open).then(|| code_in_words(v, "outcome", case.outcome_word()).to_html());
     let archived = if case.state() == CaseState::Archived { case.archives.last() } else { None };
     let either = |one: &str, other: &str| {
         t!(v, "case-first-or-second", first = v.role_display_name(one), second = v.role_display_name(other))
@@ -249,7 +249,7 @@ fn summary_facts(v: &PageRequest, case: &Case) -> Facts {
 }
 
 /// Who bound each item, with the way to correct that.
-fn bindings_table(v: &PageRequest, bindings: &[Binding], items: &[Item]) -> Markup {
+fn bindings_table(v: &PageRequest, bindings: &[Binding], items: &[Item]) -> Html {
     let mut bound: Vec<_> = bindings.iter().filter(|one| one.gone.is_empty()).zip(items).collect();
     bound.sort_by_key(|(_, item)| item.recorded_start_unix_ms);
     let rows = bound.into_iter().map(|(one, item)| {
@@ -262,14 +262,14 @@ fn bindings_table(v: &PageRequest, bindings: &[Binding], items: &[Item]) -> Mark
     table_with_translated_heads(v, "case-item-heads").with_rows(rows).into_html("")
 }
 
-fn binding_correction_link(v: &PageRequest, one: &Binding) -> Markup {
+fn binding_correction_link(v: &PageRequest, one: &Binding) -> Html {
     let propose =
         url::with_query("/corrections/binding", &[("case", v.param("id")), ("item", &hex::encode(&one.item_id))]);
     correction_or_propose_link(v, [&one.correction_id, &one.proposed_correction_id], &propose)
 }
 
 /// The correction of an entry that is in force or the one that is proposed, or else the way to propose one.
-fn correction_or_propose_link(v: &PageRequest, corrections: [&str; 2], propose: &str) -> Markup {
+fn correction_or_propose_link(v: &PageRequest, corrections: [&str; 2], propose: &str) -> Html {
     match corrections {
         ["", ""] => {
             parts::html_if_allowed(v, propose, html! { a.no-print href=(propose) { (v.translate("ui-correct")) } })
@@ -300,7 +300,7 @@ async fn fetch_activity_reports(v: &PageRequest, items: &[Item]) -> (Vec<Activit
     (reports, unread)
 }
 
-fn transfers_table(v: &PageRequest, transfers: &[Transfer]) -> Markup {
+fn transfers_table(v: &PageRequest, transfers: &[Transfer]) -> Html {
     let rows = transfers.iter().map(|one| {
         let offered = one.offered.clone().unwrap_or_default();
         let to = |verb: &str| format!("{}/{verb}?offer={}", address_by_kind_and_id("case", &one.case_id), offered.record_seq);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use http::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_client::copy_out::name;
 use strongroom_film::media;
 use strongroom_profile::words::Of;
@@ -186,7 +186,7 @@ async fn end_copy_session(v: &PageRequest) -> Answer {
 }
 
 /// Nothing was typed wrongly, so this is no refusal of a form.
-fn cannot_end_yet_page(v: &PageRequest, why: &str, way: &Markup) -> Answer {
+fn cannot_end_yet_page(v: &PageRequest, why: &str, way: &Html) -> Answer {
     let page = Page { status: StatusCode::UNPROCESSABLE_ENTITY, ..Page::new(v.translate("copy-cannot-end-yet")) };
     page.into_answer(html! { .box.refusal role="alert" { p { (why) } .buttons { (way) } } })
 }

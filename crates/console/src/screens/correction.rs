@@ -1,6 +1,6 @@
 //! 更正: two offices take back a mistaken extension, trigger, binding or term. Nothing is edited.
 
-use maud::{Markup, Render as _, html};
+use maud::{Html, ToHtml as _, html};
 use strongroom_profile::act::Act;
 use strongroom_proto::catalog::{ExplainItemRequest, ListItemRecordsRequest};
 use strongroom_proto::correction::{
@@ -65,7 +65,7 @@ async fn show(v: &PageRequest) -> Answer {
             signer_if_taken_html(v, one.approved.as_ref()),
             &v.role_display_name(other.name()),
         )
-        .add_step(v.translate("ui-in-force"), (one.state() == CorrectionState::InForce).then(|| from.render()), &from)
+        .add_step(v.translate("ui-in-force"), (one.state() == CorrectionState::InForce).then(|| from.to_html()), &from)
         .end_if_withdrawn(v, one.withdrawn.as_ref().map_or("", |step| &step.principal_id), "");
     let waits = one.state() == CorrectionState::Proposed;
     Page::new(t!(v, "correction-correction", correction = one.correction_id))
@@ -200,7 +200,7 @@ async fn withdraw(v: &PageRequest) -> Answer {
 }
 
 /// The correction of the address, and what is to be said of it.
-async fn fetch_correction_and_facts(v: &PageRequest) -> Result<(Correction, Markup), Stop> {
+async fn fetch_correction_and_facts(v: &PageRequest) -> Result<(Correction, Html), Stop> {
     let one = v
         .call_cluster(ShowCorrectionRequest { correction_id: v.param_line("id") })
         .await?
@@ -222,10 +222,10 @@ async fn fetch_correction_and_facts(v: &PageRequest) -> Result<(Correction, Mark
             } },
         )
         .with_fact(v.translate("ui-reason"), &one.reason);
-    Ok((one, facts.render()))
+    Ok((one, facts.to_html()))
 }
 
-fn effect_html(v: &PageRequest, one: &Correction) -> Markup {
+fn effect_html(v: &PageRequest, one: &Correction) -> Html {
     html! { @match mistake_to_correct(one) {
         Some(mistake::Kind::Extension(mark)) => { (v.translate("correction-takes-back-extension-of")) (ledger_record_link(v, mark.record_seq)) }
         Some(mistake::Kind::Trigger(mark)) => { (v.translate("correction-takes-back-trigger-of")) (ledger_record_link(v, mark.record_seq)) }
@@ -243,7 +243,7 @@ fn effect_html(v: &PageRequest, one: &Correction) -> Markup {
 }
 
 /// No detail here: the number is all that says what is corrected.
-fn ledger_record_link(v: &PageRequest, seq: u64) -> Markup {
+fn ledger_record_link(v: &PageRequest, seq: u64) -> Html {
     parts::link_if_allowed(v, &format!("/ledger/{seq}"), &t!(v, "ui-record-number", record = parts::format_count(seq)))
 }
 
@@ -251,7 +251,7 @@ fn mistake_to_correct(one: &Correction) -> Option<&mistake::Kind> {
     one.mistake.as_ref()?.kind.as_ref()
 }
 
-fn signer_if_taken_html(v: &PageRequest, step: Option<&Step>) -> Option<Markup> {
+fn signer_if_taken_html(v: &PageRequest, step: Option<&Step>) -> Option<Html> {
     step.map(|step| step_signer_html(v, &step.principal_id, step.taken_at_unix_ms, step.record_seq))
 }
 

@@ -4,7 +4,7 @@ mod blanks;
 mod change;
 mod station;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_proto::admin::ListDevicesRequest;
 use strongroom_proto::device::{
     DeviceEntry, DeviceState, ListDeviceStatesRequest, ListEntriesRequest, ListProvisionsRequest, ListTiesRequest,
@@ -170,7 +170,7 @@ async fn show(v: &PageRequest) -> Answer {
 }
 
 /// The register, the newest entry first.
-async fn register_entries_table(v: &PageRequest, entry_count: u64) -> Result<Markup, Stop> {
+async fn register_entries_table(v: &PageRequest, entry_count: u64) -> Result<Html, Stop> {
     let before = <[u8; 8]>::try_from(&v.parse_page_token()?[..]).map_or(entry_count, u64::from_be_bytes);
     let mut entries = fetch_register_entries(v, before.saturating_sub(PAGE_ROWS.into())).await?;
     entries.retain(|entry| entry.number < before);
@@ -209,7 +209,7 @@ fn entry_detail_text(v: &PageRequest, name: &str, value: &str) -> String {
 }
 
 /// The next steps that this person can take.
-fn next_step_buttons(v: &PageRequest, one: &DeviceState) -> Markup {
+fn next_step_buttons(v: &PageRequest, one: &DeviceState) -> Html {
     let to = |verb: &str| format!("{}/{verb}", address_by_kind_and_id("device", &one.device_id));
     let button = |verb: &str, id| parts::secondary_button(v, &to(verb), v.translate(id));
     html! {
@@ -230,11 +230,11 @@ fn next_step_buttons(v: &PageRequest, one: &DeviceState) -> Markup {
     }
 }
 
-fn whereabouts_html(v: &PageRequest, one: &DeviceState) -> Markup {
+fn whereabouts_html(v: &PageRequest, one: &DeviceState) -> Html {
     html! { (matter::state_tag(v, "device.place", &one.place)) (parts::user_text_html(&one.holder)) }
 }
 
-fn warning_tags(v: &PageRequest, one: &DeviceState) -> Markup {
+fn warning_tags(v: &PageRequest, one: &DeviceState) -> Html {
     let receiver = if one.offer_to.is_empty() { v.role_display_name("custodian") } else { one.offer_to.clone() };
     html! {
         @if !one.offer_way.is_empty() { (parts::tag_html(Tone::Amber, t!(v, "device-waits-for-receiver", receiver))) }

@@ -3,7 +3,7 @@
 mod month;
 
 use bytes::Bytes;
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::act::Act;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::disposal::{
@@ -266,7 +266,7 @@ fn missing_signers(done: &Execution) -> Vec<String> {
     done.supervisors.iter().filter(|name| done.signatures.iter().all(|one| one.principal != **name)).cloned().collect()
 }
 
-fn action_buttons(v: &PageRequest, batch: &Disposal) -> Markup {
+fn action_buttons(v: &PageRequest, batch: &Disposal) -> Html {
     let to = |verb: &str| format!("{}/{verb}", disposal_page_address(v));
     let state = batch.state();
     let awaits_approval = [DisposalState::Proposed, DisposalState::LegalApproved].contains(&state);
@@ -364,7 +364,7 @@ async fn fetch_all_items(v: &PageRequest, shown: ShowDisposalResponse) -> Result
 }
 
 /// Names these items, each with the date of a rectification that is still open. That keeps no item, so people must know.
-async fn open_rectifications_note(v: &PageRequest, open: &[(Bytes, i64)]) -> Markup {
+async fn open_rectifications_note(v: &PageRequest, open: &[(Bytes, i64)]) -> Html {
     let ids: Vec<_> = open.iter().map(|(id, _)| id.clone()).collect();
     let items = v.fetch_items_for_cards(&ids).await;
     html! { @if !open.is_empty() { (parts::callout(Tone::Amber, html! { div {
@@ -373,12 +373,12 @@ async fn open_rectifications_note(v: &PageRequest, open: &[(Bytes, i64)]) -> Mar
     } })) } }
 }
 
-fn rectification_tag(v: &PageRequest, due_ms: Option<i64>) -> Markup {
+fn rectification_tag(v: &PageRequest, due_ms: Option<i64>) -> Html {
     html! { @if due_ms.is_some() { (parts::tag_html(Tone::Amber, t!(v, "disposal-rectification-open", due = time::format_last_day(v, due_ms)))) } }
 }
 
 /// Names the restricted and classified ones.
-async fn restricted_or_classified_items_note(v: &PageRequest, all: &[DisposalItem]) -> Markup {
+async fn restricted_or_classified_items_note(v: &PageRequest, all: &[DisposalItem]) -> Html {
     let found: Vec<_> = all.iter().filter(|one| !one.restrictions.is_empty() || !one.classes.is_empty()).collect();
     let items = v.fetch_items_for_cards(&found.iter().map(|one| one.item_id.clone()).collect::<Vec<_>>()).await;
     html! { @if !found.is_empty() { (parts::callout(Tone::Amber, html! { div {
@@ -461,19 +461,19 @@ async fn download_certificate(v: &PageRequest) -> Answer {
     Ok(Reply::download(&format!("{}.certificate", v.param("id")), "application/octet-stream", file))
 }
 
-async fn fetch_going_and_staying_items_html(v: &PageRequest, shown: &ShowDisposalResponse) -> Markup {
+async fn fetch_going_and_staying_items_html(v: &PageRequest, shown: &ShowDisposalResponse) -> Html {
     let going = items_section(v, shown).await;
     let staying = fetch_staying_items_section(v, shown.staying.as_ref()).await;
     html! { (going) (staying) }
 }
 
-async fn fetch_staying_items_section(v: &PageRequest, all: Option<&Staying>) -> Markup {
+async fn fetch_staying_items_section(v: &PageRequest, all: Option<&Staying>) -> Html {
     let ids: Vec<_> = all.iter().flat_map(|all| &all.items).map(|one| one.item_id.clone()).collect();
     staying_items_section(v, all, &v.fetch_items_for_cards(&ids).await)
 }
 
 /// What stays of the same recordings, activities and cases. An item that is not among `named` gets a card without words.
-pub(super) fn staying_items_section(v: &PageRequest, all: Option<&Staying>, named: &[Item]) -> Markup {
+pub(super) fn staying_items_section(v: &PageRequest, all: Option<&Staying>, named: &[Item]) -> Html {
     let Some((all, summary)) = all.zip(all.and_then(strongroom_i18n::staying::summary)) else { return html! {} };
     let rows = all.items.iter().map(|one| {
         let name = match named.iter().find(|item| item.item_id == one.item_id) {
@@ -488,7 +488,7 @@ pub(super) fn staying_items_section(v: &PageRequest, all: Option<&Staying>, name
 }
 
 /// The items of a batch with what came of each. Of one that is gone, only the id is left.
-async fn items_section(v: &PageRequest, shown: &ShowDisposalResponse) -> Markup {
+async fn items_section(v: &PageRequest, shown: &ShowDisposalResponse) -> Html {
     if !shown.batches.is_empty() {
         let rows = shown.batches.iter().map(|batch| {
             let (disposed, dropped) =
@@ -549,7 +549,7 @@ pub(super) fn is_lost_and_unaccounted(state: Option<ErasureState>, fate: &str) -
 }
 
 /// A part that was closed as lost was never erased, and the supervisors have to know it.
-pub(super) fn all_erased_or_lost_count_html(v: &PageRequest, lost_count: usize) -> Markup {
+pub(super) fn all_erased_or_lost_count_html(v: &PageRequest, lost_count: usize) -> Html {
     match lost_count {
         0 => html! { (v.translate("disposal-every-disk-and-key")) },
         count => parts::tag_html(Tone::Amber, t!(v, "disposal-except-lost", count)),
@@ -565,7 +565,7 @@ fn pending_part_choices(v: &PageRequest, all: &[DisposalPart]) -> Choices {
     all.iter().filter(|part| part.state() == Some(ErasureState::Pending)).map(told).collect()
 }
 
-fn signer_if_taken_html(v: &PageRequest, step: Option<&Step>) -> Option<Markup> {
+fn signer_if_taken_html(v: &PageRequest, step: Option<&Step>) -> Option<Html> {
     step.map(|step| step_signer_html(v, &step.principal, step.at_unix_ms, step.record_seq))
 }
 

@@ -1,7 +1,7 @@
 //! A person who was invited makes a passkey: they enter the code, the browser makes the key, the key signs its own offer.
 
 use bytes::Bytes;
-use maud::{Markup, html};
+use maud::{Html, html};
 use sha2::{Digest as _, Sha256};
 use strongroom_client::SignedCall as _;
 use strongroom_proto::identity::{OfferPasskeyRequest, ShowInvitationRequest, ShowInvitationResponse};
@@ -96,6 +96,6 @@ fn passkey_offer_from_form(v: &PageRequest, code: String, principal_id: String) 
 }
 
 /// The fields that go from step to step. A link cannot give the key, because its fields begin with `_`.
-fn carried_hidden_fields_html(v: &PageRequest) -> Markup {
+fn carried_hidden_fields_html(v: &PageRequest) -> Html {
     html! { @for name in ["code", "name", "_public_key", "_new_credential"] { input type="hidden" name=(name) value=(v.param(name)); } }
 }

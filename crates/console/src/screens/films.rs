@@ -1,6 +1,6 @@
 //! Items as people remember them: by visit, in the order of recording, and with a picture where the person may view.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::words::Of;
 use strongroom_proto::activity::ActivityReport;
 use strongroom_proto::catalog::Item;
@@ -29,7 +29,7 @@ pub(super) struct Film {
     /// Its time and its visit's names.
     about: Hit,
     /// What the screen has to add.
-    more: Markup,
+    more: Html,
     is_free: bool,
 }
 
@@ -51,7 +51,7 @@ impl Film {
         Self::from_hit(described::build_search_hit(item, reports))
     }
 
-    pub(super) fn with_extra_html(self, more: Markup) -> Self {
+    pub(super) fn with_extra_html(self, more: Html) -> Self {
         Self { more, ..self }
     }
 
@@ -106,7 +106,7 @@ impl Films {
     }
 
     /// Without items, the sentence `empty`.
-    pub(super) fn grouped_html(&self, v: &PageRequest, empty: &str) -> Markup {
+    pub(super) fn grouped_html(&self, v: &PageRequest, empty: &str) -> Html {
         html! {
             @if self.visits.is_empty() { p.empty { (empty) } }
             .visits { @for visit in &self.visits {
@@ -116,13 +116,13 @@ impl Films {
     }
 
     /// Without headings, for the page of one visit.
-    pub(super) fn ungrouped_html(&self, v: &PageRequest, empty: &str) -> Markup {
+    pub(super) fn ungrouped_html(&self, v: &PageRequest, empty: &str) -> Html {
         let mut films: Vec<_> = self.visits.iter().flatten().collect();
         films.sort_by_key(|film| film.about.started_unix_ms);
         html! { @if films.is_empty() { p.empty { (empty) } } @else { (self.card_list_html(v, films.into_iter())) } }
     }
 
-    fn visit_heading_html(&self, v: &PageRequest, visit: &[Film]) -> Markup {
+    fn visit_heading_html(&self, v: &PageRequest, visit: &[Film]) -> Html {
         let first = &visit[0].about;
         let (activity, device, _) = visit[0].group_key();
         let names: Vec<_> =
@@ -153,7 +153,7 @@ impl Films {
         } }
     }
 
-    fn card_list_html<'a>(&self, v: &PageRequest, films: impl Iterator<Item = &'a Film>) -> Markup {
+    fn card_list_html<'a>(&self, v: &PageRequest, films: impl Iterator<Item = &'a Film>) -> Html {
         let is_closed = |film: &Film| card::cached_visibility(v, &film.item).is_none_or(|sight| sight == Sight::Closed);
         html! { ul.films.wordy[self.visits.iter().flatten().all(is_closed)] { @for film in films { (self.card_html(v, film)) } } }
     }
@@ -166,7 +166,7 @@ impl Films {
         }
     }
 
-    fn card_html(&self, v: &PageRequest, film: &Film) -> Markup {
+    fn card_html(&self, v: &PageRequest, film: &Film) -> Html {
         let Film { item, about, more, is_free } = film;
         let more = html! {
             @if item.activity_ids.is_empty() && !about.place.is_empty() { span.dim { (card::highlight_matches(&about.place, &about.matches)) } }
@@ -186,7 +186,7 @@ impl Films {
 }
 
 /// For the first page: an officer's latest recordings, or those of the unit that the person looks after.
-pub(super) async fn recent_recordings_section(v: &PageRequest) -> Result<Markup, Stop> {
+pub(super) async fn recent_recordings_section(v: &PageRequest) -> Result<Html, Stop> {
     let mine = v.me.roles.contains(&Role::Recorder);
     if !mine && ![Role::Custodian, Role::UnitHead].iter().any(|role| v.me.roles.contains(role)) {
         return Ok(html! {});
@@ -209,7 +209,7 @@ pub(super) async fn recent_recordings_section(v: &PageRequest) -> Result<Markup,
     } } })
 }
 
-fn status_tags(v: &PageRequest, item: &Item) -> Markup {
+fn status_tags(v: &PageRequest, item: &Item) -> Html {
     let missing = v.join_words(item.labels_missing.iter().map(|label| v.agency_word_for_code(Of::Label, label)));
     html! {
         @if item.quarantined { (parts::tag_html(Tone::Amber, v.translate("search-quarantine-tag"))) }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_client::Failure;
 use strongroom_film::transcript::Transcript;
 use strongroom_forms::{DISC_NO, FieldValues, FormError, FormSubject, Kind, Printer, SubjectKind};
@@ -29,7 +29,7 @@ routes! {
 static PRINTS: Semaphore = Semaphore::const_new(2);
 
 /// Leads from the page of a matter to its forms.
-pub(super) fn forms_button(v: &PageRequest, of: &str, about: &str) -> Markup {
+pub(super) fn forms_button(v: &PageRequest, of: &str, about: &str) -> Html {
     parts::secondary_button(v, &with_query("/forms", &[("of", of), ("about", about)]), v.translate("forms-forms"))
 }
 

@@ -9,7 +9,7 @@ mod upgrade;
 use std::collections::BTreeSet;
 
 use futures::future::try_join_all;
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_i18n::units::format_duration;
 use strongroom_i18n::{cell, columns};
 use strongroom_proto::archive::{Archive, ListArchivesRequest};
@@ -78,7 +78,7 @@ async fn show_health(v: &PageRequest) -> Answer {
 }
 
 /// Whether footage goes in and out, and which districts that depends on.
-async fn fetch_availability_summary_html(v: &PageRequest, status: &ShowStatusResponse) -> Result<Markup, Stop> {
+async fn fetch_availability_summary_html(v: &PageRequest, status: &ShowStatusResponse) -> Result<Html, Stop> {
     let answering = status.nodes.iter().filter(|node| !node.is_unreachable());
     let districts: BTreeSet<_> = answering.map(|node| node.district.clone()).collect();
     let asked = districts.iter().map(|district| PlanStopRequest { district: district.clone(), ..Default::default() });
@@ -103,7 +103,7 @@ async fn fetch_availability_summary_html(v: &PageRequest, status: &ShowStatusRes
     ))
 }
 
-fn concerns_section(v: &PageRequest, status: &ShowStatusResponse) -> Markup {
+fn concerns_section(v: &PageRequest, status: &ShowStatusResponse) -> Html {
     let detailed = |it: &strongroom_proto::cluster::Concern| {
         let message = v.render_wire_message(&it.message, it.message_typed.as_ref());
         let remedy = v.render_wire_message(&it.remedy, it.remedy_typed.as_ref());
@@ -132,7 +132,7 @@ fn concerns_section(v: &PageRequest, status: &ShowStatusResponse) -> Markup {
     )
 }
 
-fn nodes_section(v: &PageRequest, status: &ShowStatusResponse, repair: &ShowRepairResponse) -> Markup {
+fn nodes_section(v: &PageRequest, status: &ShowStatusResponse, repair: &ShowRepairResponse) -> Html {
     let mut nodes: Vec<_> = status.nodes.iter().collect();
     nodes.sort_by_key(|node| &node.district);
     let row = |node: &NodeStatus| {
@@ -174,7 +174,7 @@ fn nodes_section(v: &PageRequest, status: &ShowStatusResponse, repair: &ShowRepa
         .into_html("")
 }
 
-fn shard_moves_section(v: &PageRequest, repair: &ShowRepairResponse) -> Markup {
+fn shard_moves_section(v: &PageRequest, repair: &ShowRepairResponse) -> Html {
     let columns = columns![one: MovingSlot;
         volume: one.volume_id, nodes: format!("{} → {}", one.old_node, one.new_node), cause: cell::code("move.cause", &one.cause),
         progress: format!("{} / {}", parts::format_size(one.done_bytes), parts::format_size(one.size_bytes)),
@@ -183,7 +183,7 @@ fn shard_moves_section(v: &PageRequest, repair: &ShowRepairResponse) -> Markup {
     html! { @if !repair.moves.is_empty() { (parts::section_html(v.translate("health-on-their-way"), table.right_align_columns(&[3]).into_html(""))) } }
 }
 
-fn archives_section(v: &PageRequest, archives: Option<&[Archive]>) -> Markup {
+fn archives_section(v: &PageRequest, archives: Option<&[Archive]>) -> Html {
     let rows = archives.unwrap_or_default().iter().map(|one| {
         let read_back = match one.verification {
             None => html! { (v.translate("health-never")) },
@@ -218,7 +218,7 @@ fn archives_section(v: &PageRequest, archives: Option<&[Archive]>) -> Markup {
     )
 }
 
-fn capacity_section(v: &PageRequest, status: &ShowStatusResponse, now: &Sample) -> Markup {
+fn capacity_section(v: &PageRequest, status: &ShowStatusResponse, now: &Sample) -> Html {
     let scheme = status.risks.iter().find_map(|risk| risk.new_scheme.parse::<ErasureScheme>().ok());
     let room = scheme.map(|scheme| {
         let data = scheme.data_shards() as u64;

@@ -1,6 +1,6 @@
 //! 暂缓销毁: one person places a hold at once, and two offices release it.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::words::Of;
 use strongroom_proto::hold::{
     Coverage, Hold, HoldState, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest,
@@ -103,7 +103,7 @@ async fn show(v: &PageRequest) -> Answer {
         })
 }
 
-async fn fetch_coverage_html(v: &PageRequest, found: &Coverage) -> Markup {
+async fn fetch_coverage_html(v: &PageRequest, found: &Coverage) -> Html {
     let items = v.fetch_items_for_cards(&found.item_ids).await;
     let widenings = found.widenings.iter().map(|one| {
         let taken = step_signer_html(v, &one.placed_by, one.placed_at_unix_ms, one.record_seq);
@@ -250,7 +250,7 @@ fn search_words_text(v: &PageRequest, words: &str) -> String {
     }
 }
 
-fn scope_html(v: &PageRequest, hold: &Hold) -> Markup {
+fn scope_html(v: &PageRequest, hold: &Hold) -> Html {
     let conditions = |query: &Query| {
         let mut told = vec![v.unit_name(&query.unit_id), query.device_id.clone(), query.activity_id.clone()];
         told.extend(

@@ -4,7 +4,7 @@ mod films;
 mod shortcuts;
 
 use bytes::Bytes;
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_i18n::pages;
 use strongroom_profile::inbox::Kind;
 use strongroom_proto::identity::{ListAssentsRequest, SignedAssent};
@@ -91,7 +91,7 @@ fn deadline_group_name(v: &PageRequest, entry: &InboxEntry) -> &'static str {
     }
 }
 
-fn entry_row_html(v: &PageRequest, entry: &InboxEntry, items: &[Bytes]) -> Markup {
+fn entry_row_html(v: &PageRequest, entry: &InboxEntry, items: &[Bytes]) -> Html {
     let now = v.now().0;
     let kind = Kind::from_name(&entry.kind);
     let title = entry_title(v, entry);
@@ -138,7 +138,7 @@ fn entry_row_html(v: &PageRequest, entry: &InboxEntry, items: &[Bytes]) -> Marku
 }
 
 /// The rows of the transcripts that this console drafts for the person.
-async fn transcript_draft_rows(v: &PageRequest) -> Vec<Markup> {
+async fn transcript_draft_rows(v: &PageRequest) -> Vec<Html> {
     let mut rows = Vec::new();
     for (copy, index, drafting) in v.console.viewings.transcript_drafts_of_person(&v.me.name) {
         // The item's name may have been restricted since the job began.
@@ -160,7 +160,7 @@ async fn transcript_draft_rows(v: &PageRequest) -> Vec<Markup> {
     rows
 }
 
-fn sidebar_html(v: &PageRequest, waiting: &[InboxEntry], signed: &[SignedAssent]) -> Markup {
+fn sidebar_html(v: &PageRequest, waiting: &[InboxEntry], signed: &[SignedAssent]) -> Html {
     let signed: Vec<_> = signed.iter().filter(|one| v.now().0.saturating_sub(one.at_unix_ms) < WEEK_MS).collect();
     html! {
         (shortcuts::links_html(v))

@@ -2,7 +2,7 @@
 
 mod enter;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_proto::catalog::Item;
 use strongroom_proto::inspection::{
     Draw, DrawState, FetchDrawProofRequest, InspectionRef, ListDrawsRequest, ListTargetsRequest, ResultEntry,
@@ -70,7 +70,7 @@ async fn list_targets(v: &PageRequest) -> Answer {
     show_tabbed_list(v, table.into_html(v.translate("inspection-no-targeted")))
 }
 
-fn show_tabbed_list(v: &PageRequest, table: Markup) -> Answer {
+fn show_tabbed_list(v: &PageRequest, table: Html) -> Answer {
     let tabs = [("/inspections", "inspection-draws"), ("/inspections/targeted", "inspection-after-complaint")];
     Page::new(v.translate("ui-inspections"))
         .with_actions(parts::secondary_button(v, "/inspections/target", v.translate("inspection-inspect-complaint")))
@@ -131,7 +131,7 @@ async fn show_inspection_sheet(v: &PageRequest) -> Answer {
 }
 
 /// An item that was erased before its result is neither inspected nor still to be.
-fn progress_tags_html(v: &PageRequest, sheet: &ShowSheetResponse) -> Markup {
+fn progress_tags_html(v: &PageRequest, sheet: &ShowSheetResponse) -> Html {
     let without_result = || sheet.lines.iter().filter(|line| line.entries.is_empty());
     let gone_count = without_result().filter(|line| line.gone).count();
     let left_count = without_result().count() - gone_count;
@@ -161,7 +161,7 @@ fn sheet_line_cells(
     line: &SheetLine,
     item: &Item,
     way: &View,
-) -> Vec<Markup> {
+) -> Vec<Html> {
     let id = hex::encode(&line.item_id);
     let name = two_line_cell_html(parts::item_card(v, item), v.unit_name(&item.unit_id));
     let enter = format!("{}/result?item={id}", inspection_page_address(v));
@@ -201,7 +201,7 @@ fn sheet_line_cells(
     vec![name, results, rectifications, buttons]
 }
 
-fn result_entry_html(v: &PageRequest, sheet: &ShowSheetResponse, entry: &ResultEntry) -> Markup {
+fn result_entry_html(v: &PageRequest, sheet: &ShowSheetResponse, entry: &ResultEntry) -> Html {
     html! {
         @if entry.heads.values().all(|head| head.met) { (parts::tag_html(Tone::Green, v.translate("inspection-everything-met"))) }
         @for (code, result) in &entry.heads { @if !result.met || !result.note.is_empty() { div {
@@ -236,7 +236,7 @@ fn describe_sample_size(v: &PageRequest, draw: &Draw) -> String {
     )
 }
 
-fn draw_state_tag(v: &PageRequest, draw: &Draw) -> Markup {
+fn draw_state_tag(v: &PageRequest, draw: &Draw) -> Html {
     match draw.state() {
         DrawState::Completed => parts::tag_html(Tone::Green, v.translate("inspection-drawn")),
         DrawState::Committing | DrawState::Revealing => parts::tag_html(Tone::Blue, v.translate("inspection-drawing")),

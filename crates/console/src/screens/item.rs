@@ -3,7 +3,7 @@
 mod change;
 mod kept;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_client::ClientError;
 use strongroom_profile::act::Act;
 use strongroom_profile::words::{DISC, Of};
@@ -89,7 +89,7 @@ async fn show(v: &PageRequest) -> Answer {
 }
 
 /// The picture, what it shows, and the one button: to watch, or to ask for that.
-async fn fetch_picture_and_summary_html(v: &PageRequest, item: &Item) -> Result<Markup, Stop> {
+async fn fetch_picture_and_summary_html(v: &PageRequest, item: &Item) -> Result<Html, Stop> {
     let ids = std::slice::from_ref(&item.item_id);
     let view =
         if v.has_role_for_act(Act::ViewBegin) { may::fetch_view_verdicts(v, ids, "").await?.pop() } else { None };
@@ -101,7 +101,7 @@ async fn fetch_picture_and_summary_html(v: &PageRequest, item: &Item) -> Result<
             if described::is_name_hidden(item) { "" } else { &item.recorded_by },
         );
     let facts = add_activity_facts(v, item, facts).await.with_fact(v.translate("ui-unit"), v.unit_name(&item.unit_id));
-    let closed = |why: Markup| html! { .shot.closed.no-print { b { (v.translate("item-no-picture-shown")) } (why) } };
+    let closed = |why: Html| html! { .shot.closed.no-print { b { (v.translate("item-no-picture-shown")) } (why) } };
     let (picture, button) = match &view {
         Some(View::Free) => (
             html! { .shot.no-print { (card::preview_canvas_html(v, item)) } },
@@ -183,7 +183,7 @@ async fn add_activity_facts(v: &PageRequest, item: &Item, facts: Facts) -> Facts
         .with_fact(v.translate("item-recording"), among)
 }
 
-fn status_tags_html(v: &PageRequest, item: &Item) -> Markup {
+fn status_tags_html(v: &PageRequest, item: &Item) -> Html {
     html! {
         @if !item.hold_ids.is_empty() { (parts::tag_html(Tone::Blue, v.translate("ui-on-hold"))) }
         @if !item.class.is_empty() { (parts::tag_html(Tone::Plain, v.translate_code("class", &item.class))) }
@@ -195,7 +195,7 @@ fn status_tags_html(v: &PageRequest, item: &Item) -> Markup {
     }
 }
 
-fn restrictions_html(v: &PageRequest, item: &Item) -> Markup {
+fn restrictions_html(v: &PageRequest, item: &Item) -> Html {
     let rows = item.restrictions.iter().map(|one| {
         let set_on = match &one.set_on_item_id {
             id if *id == item.item_id => html! { (v.translate("item-this-item")) },
@@ -234,7 +234,7 @@ fn quarantine_note(v: &PageRequest, item: &Item) -> &'static str {
 }
 
 /// Warnings that need somebody's attention.
-fn warnings_html(v: &PageRequest, item: &Item) -> Markup {
+fn warnings_html(v: &PageRequest, item: &Item) -> Html {
     let id = hex::encode(&item.item_id);
     let note = |words: &str, address: String, verb| {
         parts::callout(Tone::Amber, html! { (words) " " (parts::secondary_button(v, &address, verb)) })
@@ -282,7 +282,7 @@ fn warnings_html(v: &PageRequest, item: &Item) -> Markup {
     }
 }
 
-fn action_buttons_html(v: &PageRequest, item: &Item) -> Markup {
+fn action_buttons_html(v: &PageRequest, item: &Item) -> Html {
     let id = hex::encode(&item.item_id);
     let own = |verb: &str| format!("/items/{id}/{verb}");
     let with = |path: &str| format!("{path}?item={id}");
@@ -376,7 +376,7 @@ fn is_made_by_ffmpeg(item: &Item) -> bool {
 }
 
 /// An original's digests are always on paper, since its page is printed for the file.
-fn ids_and_digests_html(v: &PageRequest, item: &Item) -> Markup {
+fn ids_and_digests_html(v: &PageRequest, item: &Item) -> Html {
     let codes = Facts::new()
         .with_fact(v.translate("item-file-name"), &item.file_name)
         .with_fact(v.translate("item-path-on-card"), item.media.as_ref().map_or("", |media| media.path.as_str()))
@@ -393,7 +393,7 @@ fn ids_and_digests_html(v: &PageRequest, item: &Item) -> Markup {
     }
 }
 
-fn receipt_help_html(v: &PageRequest, item: &Item) -> Markup {
+fn receipt_help_html(v: &PageRequest, item: &Item) -> Html {
     html! {
         details.no-print {
             summary { (v.translate("item-receipt-and-how-verify")) }
@@ -406,7 +406,7 @@ fn receipt_help_html(v: &PageRequest, item: &Item) -> Markup {
     }
 }
 
-fn history_html(v: &PageRequest, records: &[Record]) -> Markup {
+fn history_html(v: &PageRequest, records: &[Record]) -> Html {
     let shown = if v.has_param("all") { records.len() } else { RECORDS_SHOWN };
     let row = |record: &Record| {
         let who = if record.actor.is_empty() { v.translate("item-cluster") } else { &record.actor };
@@ -429,7 +429,7 @@ fn history_html(v: &PageRequest, records: &[Record]) -> Markup {
 }
 
 /// A record in a few words; all its facts are on its own page.
-fn record_summary_html(v: &PageRequest, record: &Record) -> Markup {
+fn record_summary_html(v: &PageRequest, record: &Record) -> Html {
     let is_done = record.was_carried_out();
     html! {
         (v.translate_code("act", &record.act))

@@ -1,6 +1,6 @@
 //! 密钥: one's own passkeys, and for security officers those of everybody: inviting, registering, confirming, revoking.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_proto::identity::{
     ConfirmPasskeyRequest, InvitePasskeyRequest, ListPasskeysRequest, Passkey, RegisterPasskeyRequest,
     RevokePasskeyRequest,
@@ -57,13 +57,13 @@ async fn list(v: &PageRequest) -> Answer {
     })
 }
 
-fn passkey_table_html(v: &PageRequest, keys: &[&Passkey]) -> Markup {
+fn passkey_table_html(v: &PageRequest, keys: &[&Passkey]) -> Html {
     matter::table_with_translated_heads(v, "keys-heads")
         .with_rows(keys.iter().map(|key| passkey_cells(v, key)))
         .into_html(v.translate("keys-none"))
 }
 
-fn passkey_cells(v: &PageRequest, key: &Passkey) -> Vec<Markup> {
+fn passkey_cells(v: &PageRequest, key: &Passkey) -> Vec<Html> {
     let is_offered = key.state() == Some(PasskeyState::Offered);
     let is_revoked = key.state() == Some(PasskeyState::Revoked);
     let is_unconfirmed = key.state() == Some(PasskeyState::Unconfirmed);

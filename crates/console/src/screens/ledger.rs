@@ -1,7 +1,7 @@
 //! 存证日志: records, the checkpoint, and the files that prove them. No page says that something was verified: whoever
 //! doubts the cluster has no reason to believe its console, and checks the files elsewhere.
 
-use maud::{Markup, Render as _, html};
+use maud::{Html, ToHtml as _, html};
 use strongroom_client::ClientError;
 use strongroom_ledger::SignedCheckpoint;
 use strongroom_profile::act::Act;
@@ -62,7 +62,7 @@ async fn show_checkpoint_and_records(v: &PageRequest) -> Answer {
 }
 
 /// The records that fit the filters, the newest first.
-async fn fetch_matching_records_html(v: &PageRequest) -> Result<Markup, Stop> {
+async fn fetch_matching_records_html(v: &PageRequest) -> Result<Html, Stop> {
     let size = v.call_cluster(ListRecordsRequest { from_seq: u64::MAX, page_size: 1 }).await?.ledger_size;
     let end = <[u8; 8]>::try_from(&v.parse_page_token()?[..]).map_or(size, u64::from_be_bytes).min(size);
     let mut rows = Vec::new();
@@ -101,7 +101,7 @@ async fn fetch_records_before(v: &PageRequest, before: u64) -> Result<Vec<Ledger
     Ok(records)
 }
 
-fn record_cells(v: &PageRequest, record: &LedgerRecord) -> Vec<Markup> {
+fn record_cells(v: &PageRequest, record: &LedgerRecord) -> Vec<Html> {
     let names = ["file_name", "case", "hold", "activity", "device", "principal", "request", "batch", "profile", "unit"];
     let about =
         names.into_iter().find_map(|name| Some(v.translate_fact(name, record.facts.get(name)?, &record.facts_typed)));
@@ -136,7 +136,7 @@ async fn show_record(v: &PageRequest) -> Answer {
     )
 }
 
-fn record_html(v: &PageRequest, record: &LedgerRecord) -> Markup {
+fn record_html(v: &PageRequest, record: &LedgerRecord) -> Html {
     let mut facts = Facts::new()
         .with_fact(
             v.translate("ledger-act"),
@@ -158,7 +158,7 @@ fn record_html(v: &PageRequest, record: &LedgerRecord) -> Markup {
             },
         );
     }
-    facts.render()
+    facts.to_html()
 }
 
 async fn fetch_checkpoint(v: &PageRequest) -> Result<SignedCheckpoint, Stop> {
@@ -190,13 +190,13 @@ fn actor_name<'a>(v: &PageRequest, record: &'a LedgerRecord) -> &'a str {
     if record.actor.is_empty() { v.translate("ledger-cluster") } else { &record.actor }
 }
 
-fn result_tag(v: &PageRequest, record: &LedgerRecord) -> Markup {
+fn result_tag(v: &PageRequest, record: &LedgerRecord) -> Html {
     parts::tag_html(
         if record.was_carried_out() { Tone::Plain } else { Tone::Amber },
         v.translate_code("result", &record.result),
     )
 }
 
-fn auditors_only_note(v: &PageRequest) -> Markup {
+fn auditors_only_note(v: &PageRequest) -> Html {
     html! { p.empty { (v.translate("ledger-auditors-only")) } }
 }

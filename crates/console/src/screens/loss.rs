@@ -1,6 +1,6 @@
 //! 灭失资料: items that cannot be read any more, their write-off, and the end of the freeze after a restore.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::act::Act;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::loss::{
@@ -145,7 +145,7 @@ async fn fetch_items_for_loss_cards(v: &PageRequest, losses: &[Loss]) -> Vec<Ite
     v.fetch_items_for_cards(&Vec::from_iter(losses.iter().map(|loss| loss.item_id.clone()))).await
 }
 
-fn signatures_html(v: &PageRequest, signed: &[OfficeSignature]) -> Markup {
+fn signatures_html(v: &PageRequest, signed: &[OfficeSignature]) -> Html {
     html! { @for one in signed { div { (step_signer_html(v, &one.principal_id, one.taken_at_unix_ms, one.record_seq)) } } }
 }
 

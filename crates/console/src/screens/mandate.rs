@@ -1,6 +1,6 @@
 //! 任命与授权: who decides while a head is away.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_proto::mandate::{
     AppointDeputyRequest, ConfirmAppointmentRequest, DelegateRightRequest, ListMandatesRequest, Mandate,
@@ -140,7 +140,7 @@ fn appointment_from_form(v: &PageRequest, acts: Vec<String>) -> Result<AppointDe
 }
 
 /// The mandate that the address names.
-async fn fetch_mandate_html(v: &PageRequest) -> Result<Markup, Stop> {
+async fn fetch_mandate_html(v: &PageRequest) -> Result<Html, Stop> {
     let number: u64 = v.parse_param("number")?;
     let mandates =
         v.call_cluster(ListMandatesRequest { holder: v.param_line("holder"), ..Default::default() }).await?.mandates;
@@ -152,7 +152,7 @@ fn empty_table(v: &PageRequest) -> Table {
     table_with_translated_heads(v, "mandate-heads")
 }
 
-fn mandate_cells(v: &PageRequest, one: &Mandate) -> Vec<Markup> {
+fn mandate_cells(v: &PageRequest, one: &Mandate) -> Vec<Html> {
     let scope = one.scope.clone().unwrap_or_default();
     let acts = v.join_words(scope.acts.iter().map(|act| v.translate_code("act", act)));
     cells![

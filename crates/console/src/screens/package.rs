@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use axum::body::Body;
 use futures::StreamExt as _;
 use http::{StatusCode, header};
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_client::Failure;
 use strongroom_export::{BagFile, PackageOrder, parse_disc_size};
 use strongroom_forms::{FieldValues, RequestDossier};
@@ -300,7 +300,7 @@ async fn file_receiver_receipt(v: &PageRequest) -> Answer {
 }
 
 /// The button on a request's page: to its files, where this person has some here.
-pub(super) fn open_or_export_button(v: &PageRequest, request: &Request, may_begin: bool) -> Markup {
+pub(super) fn open_or_export_button(v: &PageRequest, request: &Request, may_begin: bool) -> Html {
     let folder = request.request_id.parse().map(|id| v.console.workshop.package_folder_path(&v.me.name, id));
     let begin = format!("/package/{}", encode_segment(&request.request_id));
     // An attempt that failed before it read anything has left only its notes.
@@ -321,7 +321,7 @@ pub(super) fn open_or_export_button(v: &PageRequest, request: &Request, may_begi
 }
 
 /// The packages of a request, and who has signed for them.
-pub(super) async fn handed_out_packages_section(v: &PageRequest, request: &Request) -> Result<Markup, Stop> {
+pub(super) async fn handed_out_packages_section(v: &PageRequest, request: &Request) -> Result<Html, Stop> {
     let packages = fetch_packages(v, request).await?;
     let row = |one: &package::Package| {
         let signed = html! {

@@ -1,6 +1,6 @@
 //! 人员: who has which office, and what has to be settled when somebody leaves.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::act::Act;
 use strongroom_proto::admin::{ListPrincipalsRequest, Principal, RegisterPrincipalRequest, RevokePrincipalRequest};
 use strongroom_proto::device::{ClearPersonRequest, ListTiesRequest};
@@ -102,7 +102,7 @@ async fn show(v: &PageRequest) -> Answer {
         } })
 }
 
-fn tasks_section(v: &PageRequest, tasks: &[Task]) -> Markup {
+fn tasks_section(v: &PageRequest, tasks: &[Task]) -> Html {
     let rows = tasks.iter().map(|task| {
         let subject = match task.kind.as_str() {
             "device" | "device-custodian" => link_by_id(v, "device", &task.subject),
@@ -121,7 +121,7 @@ fn tasks_section(v: &PageRequest, tasks: &[Task]) -> Markup {
         .into_html(v.translate("people-nothing-waits-for-them"))
 }
 
-async fn devices_section(v: &PageRequest) -> Result<Markup, Stop> {
+async fn devices_section(v: &PageRequest) -> Result<Html, Stop> {
     let held = v.call_cluster(ListTiesRequest { principal_id: v.param_line("id") }).await?;
     let rows = held
         .ties
@@ -251,7 +251,7 @@ fn describe_roles(v: &PageRequest, one: &Principal) -> String {
     v.join_words(one.roles.iter().map(|role| v.role_display_name(role)))
 }
 
-fn access_ended_tag(v: &PageRequest, one: &Principal) -> Markup {
+fn access_ended_tag(v: &PageRequest, one: &Principal) -> Html {
     html! { @if one.revoked { (parts::tag_html(Tone::Plain, v.translate("people-access-ended"))) } }
 }
 

@@ -29,7 +29,7 @@ use std::sync::Arc;
 use axum::body::Body;
 use futures::future::join_all;
 use http::StatusCode;
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_client::Failure;
 use strongroom_film::ffmpeg::viewing::ProbedFile;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
@@ -191,7 +191,7 @@ async fn fetch_extra_camera_tile_html(
     ways: &Ways,
     lead: &Film,
     tile: &Tile<'_>,
-) -> Markup {
+) -> Html {
     let Some(film) = tile.film else {
         return html! { .blank {
             p { (v.translate("player-camera-has-nothing")) }
@@ -211,7 +211,7 @@ async fn fetch_extra_camera_tile_html(
     }
 }
 
-fn view_details_html(v: &PageRequest, Seat { viewing, .. }: &Seat, item: &Item) -> Markup {
+fn view_details_html(v: &PageRequest, Seat { viewing, .. }: &Seat, item: &Item) -> Html {
     let basis = match viewing.request.as_str() {
         "" => html! { (v.translate("player-view-without-request")) },
         request => matter::link_by_id(v, "requests", request),

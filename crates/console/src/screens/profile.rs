@@ -2,7 +2,7 @@
 
 mod settle;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::{
     Profile,
     explain::{self, StatedValue},
@@ -186,7 +186,7 @@ async fn withdraw(v: &PageRequest) -> Answer {
 }
 
 /// How a version differs from the one in force, and what it does to stored items.
-async fn fetch_version_effects_html(v: &PageRequest, toml: &str) -> Result<Markup, Stop> {
+async fn fetch_version_effects_html(v: &PageRequest, toml: &str) -> Result<Html, Stop> {
     let profile = parse_profile(v, toml)?;
     let name = profile.name.to_string();
     let new = explain::describe_stated_values(&profile);
@@ -231,7 +231,7 @@ fn sections_only_in_first(one: &str, other: &str) -> String {
     sections(one).into_iter().filter(|section| !others.contains(section)).collect::<Vec<_>>().join("\n\n")
 }
 
-fn stated_values_html(v: &PageRequest, values: &[StatedValue]) -> Markup {
+fn stated_values_html(v: &PageRequest, values: &[StatedValue]) -> Html {
     let rows = values.iter().map(|one| {
         let what = html! { (act_and_purpose_html(v, &one.place)) (v.lang.render(&one.text)) " " @if one.source.interpreted { (parts::tag_html(Tone::Blue, v.translate("profile-interpreted"))) } };
         cells![what, parts::rule_quote_html(v, &one.source.rule, &one.source.article)]
@@ -240,7 +240,7 @@ fn stated_values_html(v: &PageRequest, values: &[StatedValue]) -> Markup {
 }
 
 /// Which use of footage a line is about, if any: its words say only who takes which step.
-fn act_and_purpose_html(v: &PageRequest, place: &str) -> Markup {
+fn act_and_purpose_html(v: &PageRequest, place: &str) -> Html {
     let Some(named) = place.strip_prefix("acts.") else { return html! {} };
     let (act, purpose) = named.split_once('.').unwrap_or((named, ""));
     html! { b { (words::capitalise(&v.translate_code("request act", act))) " " (v.agency_word_for_code(Of::Purpose, purpose)) } " " }

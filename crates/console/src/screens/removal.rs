@@ -1,7 +1,7 @@
 //! 移交涉密载体: what may be a state secret leaves for a classified carrier. Its bytes never pass a console: they are handed
 //! over, and signed for, with the command line at the machine that has the carrier.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_i18n::fields;
 use strongroom_net::pki;
 use strongroom_profile::act::Act;
@@ -137,7 +137,7 @@ fn describe_first_missing_step(v: &PageRequest, one: &Removal) -> Option<String>
     }
 }
 
-fn action_buttons_html(v: &PageRequest, one: &Removal) -> Markup {
+fn action_buttons_html(v: &PageRequest, one: &Removal) -> Html {
     let to = |verb: &str| format!("{}/{verb}", removal_page_address(v));
     let is = |stages: &[RemovalStage]| one.state().is_some_and(|stage| stages.contains(&stage));
     let unsigned = one.supervisors.iter().filter(|name| one.signatures.iter().all(|step| step.principal != **name));
@@ -293,7 +293,7 @@ fn summary_facts(v: &PageRequest, shown: &ShowRemovalResponse) -> Facts {
 }
 
 /// Items by their place in the list: a name may be a secret too.
-fn item_table_html(v: &PageRequest, shown: &ShowRemovalResponse) -> Markup {
+fn item_table_html(v: &PageRequest, shown: &ShowRemovalResponse) -> Html {
     let rows = shown.items.iter().zip(1_u32..).map(|(item, number)| {
         let named = html! {
             (parts::link_if_allowed(v, &parts::item_address(&item.item_id), &t!(v, "view-list-item-number", number))) " "
@@ -306,7 +306,7 @@ fn item_table_html(v: &PageRequest, shown: &ShowRemovalResponse) -> Markup {
     html! { (going) (super::disposal::staying_items_section(v, shown.staying.as_ref(), &[])) }
 }
 
-fn signer_if_taken_html(v: &PageRequest, step: Option<&RemovalStep>) -> Option<Markup> {
+fn signer_if_taken_html(v: &PageRequest, step: Option<&RemovalStep>) -> Option<Html> {
     step.map(|step| step_signer_html(v, &step.principal, step.at_unix_ms, step.record_seq))
 }
 

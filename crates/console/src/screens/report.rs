@@ -10,7 +10,7 @@ mod tables;
 mod trail;
 
 use bytes::Bytes;
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::figures::Month as Calendar;
 use strongroom_proto::report::Counted;
 use strongroom_proto::rpc::Paged;
@@ -79,7 +79,7 @@ impl Month {
             .to_owned()
     }
 
-    fn month_input_html(&self, v: &PageRequest) -> Markup {
+    fn month_input_html(&self, v: &PageRequest) -> Html {
         filter::labelled_input("month", "month", v.translate("report-month"), &self.name)
     }
 }
@@ -92,7 +92,7 @@ async fn redirect_to_default_report(v: &PageRequest) -> Answer {
 }
 
 /// The sheet as a page with its conditions, or as the file that is asked for.
-fn show_or_download_sheet(v: &PageRequest, sheet: &Sheet, more: &Markup) -> Answer {
+fn show_or_download_sheet(v: &PageRequest, sheet: &Sheet, more: &Html) -> Answer {
     if v.has_param("format") {
         return sheet.download_reply(v);
     }
@@ -107,14 +107,14 @@ fn new_report_page(v: &PageRequest, title: &str) -> Page {
 }
 
 /// The tabs, and the choice of a unit with more conditions.
-fn tabs_and_filters_html(v: &PageRequest, more: &Markup) -> Markup {
+fn tabs_and_filters_html(v: &PageRequest, more: &Html) -> Html {
     html! {
         (tabs_html(v))
         form.box.conditions.no-print action=(v.path()) { .line { (filter::unit_select_html(v)) (more) button.btn.go { (v.translate("ui-show")) } } }
     }
 }
 
-fn tabs_html(v: &PageRequest) -> Markup {
+fn tabs_html(v: &PageRequest) -> Html {
     let tabs = [
         ("/reports/overview", v.translate("report-overview")),
         ("/reports/month", v.translate("report-monthly-report")),

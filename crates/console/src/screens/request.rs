@@ -4,7 +4,7 @@ mod decide;
 mod history;
 mod new;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::{
     acts::{ActRule, RequestAct},
     fields::PURPOSE,
@@ -101,7 +101,7 @@ async fn list(v: &PageRequest) -> Answer {
 
 /// The person's own requests that were rejected, revoked or left to lapse within this time. They are nobody's task, so
 /// their requester would not learn of it otherwise.
-pub(super) async fn my_turned_down_requests_section(v: &PageRequest, within_ms: i64) -> Result<Markup, Stop> {
+pub(super) async fn my_turned_down_requests_section(v: &PageRequest, within_ms: i64) -> Result<Html, Stop> {
     if !v.has_role_for_act(strongroom_profile::act::Act::RequestSubmit) {
         return Ok(html! {});
     }
@@ -177,7 +177,7 @@ async fn show(v: &PageRequest) -> Answer {
 }
 
 /// Why the person must watch a masked copy before handing it out, if they must.
-async fn unviewed_masked_copy_note(v: &PageRequest, request: &Request) -> Result<Option<Markup>, Stop> {
+async fn unviewed_masked_copy_note(v: &PageRequest, request: &Request) -> Result<Option<Html>, Stop> {
     if request.state() != RequestState::Approved || request.act() == Act::View {
         return Ok(None);
     }
@@ -288,7 +288,7 @@ fn step_from_approval(v: &PageRequest, approval: &Approval) -> Step {
     }
 }
 
-fn action_buttons_html(v: &PageRequest, request: &Request, rule: Option<&ActRule>) -> Markup {
+fn action_buttons_html(v: &PageRequest, request: &Request, rule: Option<&ActRule>) -> Html {
     let to = |verb: &str| format!("{}/{verb}", page_address(request));
     let is_pending = request.state() == RequestState::Pending;
     let is_granted = [RequestState::Approved, RequestState::Spent].contains(&request.state());
@@ -324,7 +324,7 @@ fn action_buttons_html(v: &PageRequest, request: &Request, rule: Option<&ActRule
     }
 }
 
-fn watch_button(v: &PageRequest, request: &Request) -> Markup {
+fn watch_button(v: &PageRequest, request: &Request) -> Html {
     let scope = Scope::Request(request.request_id.clone());
     let words = v.translate("player-watch-all");
     let watch = player::watch(v, &scope, &[], words);
@@ -346,7 +346,7 @@ fn title(v: &PageRequest, request: &Request) -> String {
     }
 }
 
-fn state_tag(v: &PageRequest, request: &Request) -> Markup {
+fn state_tag(v: &PageRequest, request: &Request) -> Html {
     if request.state() == RequestState::Spent && history::is_every_copy_broken_off(request) {
         return parts::tag_html(Tone::Amber, v.translate("request-copy-broken-off"));
     }

@@ -2,7 +2,7 @@
 
 mod calendar;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_i18n::columns;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::search::{CountItemsRequest, CountItemsResponse, Hit, SearchItemsRequest, SearchItemsResponse};
@@ -114,7 +114,7 @@ async fn fetch_first_hits(v: &PageRequest, request: SearchItemsRequest) -> Resul
     Ok(found)
 }
 
-fn filter_form_html(v: &PageRequest) -> Markup {
+fn filter_form_html(v: &PageRequest) -> Html {
     let any = ("", v.translate("search-any"));
     let marks =
         [any, ("unlabelled", v.translate("search-lacks-labels")), ("quarantined", v.translate("search-in-quarantine"))];
@@ -148,7 +148,7 @@ fn filter_form_html(v: &PageRequest) -> Markup {
 }
 
 /// A bar for each day, which narrows the search to it. Bars count what every condition but the days finds.
-fn day_bars_html(v: &PageRequest, counted: &CountItemsResponse, is_chosen: &dyn Fn(i64) -> bool) -> Markup {
+fn day_bars_html(v: &PageRequest, counted: &CountItemsResponse, is_chosen: &dyn Fn(i64) -> bool) -> Html {
     let days = &counted.days;
     let (Some(first), Some(last)) = (days.first(), days.last()) else { return html! {} };
     let most = days.iter().map(|day| day.items).max().unwrap_or(0).max(1);
@@ -182,7 +182,7 @@ fn day_bars_html(v: &PageRequest, counted: &CountItemsResponse, is_chosen: &dyn 
     }
 }
 
-async fn fetch_results_html(v: &PageRequest, found: &SearchItemsResponse) -> Result<Markup, Stop> {
+async fn fetch_results_html(v: &PageRequest, found: &SearchItemsResponse) -> Result<Html, Stop> {
     let actions = [
         ("/requests/new", v.translate("search-ask-for-them")),
         ("/labels", v.translate("ui-label")),
@@ -223,7 +223,7 @@ fn select_all_address(v: &PageRequest, all: &str) -> String {
 }
 
 /// A hold covers what a search finds, also later, but knows no marks and takes a case whole. Transcripts are found by unit and days.
-fn hold_and_transcript_buttons(v: &PageRequest) -> Markup {
+fn hold_and_transcript_buttons(v: &PageRequest) -> Html {
     let scope = ["unit", "device", "from", "to"].map(|name| (name, v.param(name)));
     let is_by_more = ["q", "mark"].into_iter().chain(FURTHER).any(|name| name != "device" && v.has_param(name));
     let words = ["q", "officer", "party", "place"].map(|name| (name, v.param(name)));

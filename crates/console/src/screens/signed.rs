@@ -1,7 +1,7 @@
 //! 我的签署: what was signed in one's name, and "not signed by me". It is the alarm against a console that lies, so it points
 //! to the same list at the other consoles.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_proto::identity::{DisownAssentRequest, ListAssentsRequest, ShowConsolesRequest, SignedAssent};
 use strongroom_types::{ItemId, Role};
 
@@ -78,7 +78,7 @@ fn decisions_table(v: &PageRequest, assents: &[SignedAssent]) -> Table {
     matter::table_with_translated_heads(v, "signed-heads").with_rows(assents.iter().map(row))
 }
 
-fn subject_html(v: &PageRequest, one: &SignedAssent) -> Markup {
+fn subject_html(v: &PageRequest, one: &SignedAssent) -> Html {
     let pages = match one.act.split_once('.').unwrap_or_default() {
         ("passkey", "register" | "confirm") | ("profile", "propose") => {
             return html! { span.mono { (format_check_code(&hex::decode(&one.subject).unwrap_or_default())) } };

@@ -3,7 +3,7 @@
 //!
 //! In a showroom it also offers three stories. Each step is that same door, with a person and a page chosen.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_client::Client;
 use strongroom_profile::acts::{RecipientKind, RequestAct};
 use strongroom_profile::fields::RECIPIENT_KIND;
@@ -29,7 +29,7 @@ const PARTY: &str = "果香水果摊";
 type Step = (Role, String, &'static str);
 
 /// The stories, if the cluster is a showroom.
-pub(super) async fn fetch_demo_stories_html(v: &PageRequest) -> Markup {
+pub(super) async fn fetch_demo_stories_html(v: &PageRequest) -> Html {
     let Some(item) = Box::pin(find_demo_story_item_id(v)).await else { return html! {} };
     let to_court =
         [("whole", CASE), ("act", RequestAct::Transfer.name()), (RECIPIENT_KIND, RecipientKind::Court.name())];
@@ -52,7 +52,7 @@ pub(super) async fn fetch_demo_stories_html(v: &PageRequest) -> Markup {
 }
 
 /// A button for each identity, for the login page.
-pub(super) fn identity_buttons(v: &PageRequest) -> Markup {
+pub(super) fn identity_buttons(v: &PageRequest) -> Html {
     let is_person =
         |name: &&String| ![Role::Station, Role::Console, Role::System].iter().any(|role| name.starts_with(role.name()));
     let mut names: Vec<_> = v.console.trial_clients.keys().filter(is_person).collect();
@@ -98,7 +98,7 @@ async fn find_demo_story_item_id(v: &PageRequest) -> Option<String> {
     legal.fetch_case_evidence(CASE).await.ok()?.first().map(hex::encode)
 }
 
-fn demo_story_html(v: &PageRequest, title: &str, steps: &[Step]) -> Markup {
+fn demo_story_html(v: &PageRequest, title: &str, steps: &[Step]) -> Html {
     html! {
         section.box.story {
             h2 { (title) }

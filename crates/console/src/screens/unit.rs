@@ -1,6 +1,6 @@
 //! 单位: the parts of the agency, who keeps their devices, and what becomes of them.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::act::Act;
 use strongroom_proto::admin::{AddUnitRequest, ListProfilesRequest, ListUnitsRequest, ShowUnitRequest, Unit};
 use strongroom_proto::device::{ListKeepersRequest, NameKeeperRequest};
@@ -105,7 +105,7 @@ async fn show(v: &PageRequest) -> Answer {
         .into_answer(html! { .box { (facts) } (keepers) })
 }
 
-async fn custodians_section(v: &PageRequest) -> Result<Markup, Stop> {
+async fn custodians_section(v: &PageRequest) -> Result<Html, Stop> {
     let terms = v.call_cluster(ListKeepersRequest { unit_id: v.param_line("id") }).await?.terms;
     let rows = terms.iter().map(|term| {
         let office = html! { (v.role_display_name(if term.deputy { "deputy" } else { "custodian" })) " " @if term.current { (parts::tag_html(Tone::Green, v.translate("unit-now"))) } };
@@ -232,7 +232,7 @@ async fn fetch_waiting_change(v: &PageRequest) -> Result<WaitingUnitChange, Stop
 }
 
 /// The things that a change would move. The cluster counts this only before the change is proposed.
-async fn fetch_change_effects_html(v: &PageRequest, change: Option<UnitChange>) -> Result<Markup, Stop> {
+async fn fetch_change_effects_html(v: &PageRequest, change: Option<UnitChange>) -> Result<Html, Stop> {
     let what = describe_change(v, change.as_ref());
     let shares = v.call_cluster(PlanUnitChangeRequest { change }).await?.shares;
     let rows = shares.iter().map(|one| {
@@ -284,7 +284,7 @@ fn describe_split_moves(v: &PageRequest, change: Option<&UnitChange>) -> String 
     }))
 }
 
-fn ended_tag(v: &PageRequest, one: &Unit) -> Markup {
+fn ended_tag(v: &PageRequest, one: &Unit) -> Html {
     html! { @if let Some(at) = one.ended_unix_ms {
         (parts::tag_html(Tone::Plain, t!(v, "unit-ended-on-now", date = time::format_date(at), successors = unit_names(v, &one.successor_ids))))
     } }

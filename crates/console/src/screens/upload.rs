@@ -10,7 +10,7 @@
 
 use futures::{StreamExt as _, future::ready};
 use http::{StatusCode, header};
-use maud::{Markup, html};
+use maud::{Html, html};
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 use strongroom_client::ClientError;
@@ -77,7 +77,7 @@ async fn show_upload_page(v: &PageRequest) -> Answer {
 }
 
 /// Uploads that stopped half way. The link of one's own fills in the form as it was, so that the same file goes on.
-async fn fetch_unfinished_uploads_html(v: &PageRequest) -> Result<Markup, Stop> {
+async fn fetch_unfinished_uploads_html(v: &PageRequest) -> Result<Html, Stop> {
     let (uploads, next) = v.fetch_list_page(ListUploadsRequest::default()).await?;
     if uploads.is_empty() && next.is_empty() {
         return Ok(html! {});
@@ -150,7 +150,7 @@ async fn build_form_fields(v: &PageRequest) -> Result<Vec<Field>, Stop> {
 }
 
 /// The table that the script fills, with all words that it says.
-fn progress_table_html(v: &PageRequest) -> Markup {
+fn progress_table_html(v: &PageRequest) -> Html {
     let start = v.translate("ui-start-device-time");
     html! {
         .box #list hidden

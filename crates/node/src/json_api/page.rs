@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use serde_json::Value;
 
 const STYLE: &str = "body{font:16px/1.5 system-ui,sans-serif;max-width:60rem;margin:2rem auto;padding:0 1rem}\
@@ -13,12 +13,12 @@ const STYLE: &str = "body{font:16px/1.5 system-ui,sans-serif;max-width:60rem;mar
 pub(super) static PAGE: LazyLock<String> =
     LazyLock::new(|| render_page(&super::openapi::build_document()).into_string());
 
-fn render_page(document: &Value) -> Markup {
+fn render_page(document: &Value) -> Html {
     let tags = document["tags"].as_array().map_or(&[][..], Vec::as_slice);
     html! {
         (DOCTYPE)
         html lang="en" {
-            head { meta charset="utf-8"; title { "Strongroom API" } style { (PreEscaped(STYLE)) } }
+            head { meta charset="utf-8"; title { "Strongroom API" } style { (Html::from_already_escaped_const(STYLE)) } }
             body {
                 h1 { "Strongroom API " (str_or_empty(&document["info"]["version"])) }
                 p { (str_or_empty(&document["info"]["description"])) }
@@ -46,7 +46,7 @@ fn render_page(document: &Value) -> Markup {
     }
 }
 
-fn render_call(request: &str, call: &Value) -> Markup {
+fn render_call(request: &str, call: &Value) -> Html {
     let parameters = call["parameters"].as_array().map_or(&[][..], Vec::as_slice);
     html! {
         h3 id=(str_or_empty(&call["operationId"])) { (str_or_empty(&call["operationId"])) }
@@ -62,11 +62,11 @@ fn render_call(request: &str, call: &Value) -> Markup {
     }
 }
 
-fn render_row(name: &str, schema: &Value, about: &Value) -> Markup {
+fn render_row(name: &str, schema: &Value, about: &Value) -> Html {
     html! { tr { td { code { (name) } } td { (render_schema_type(schema)) } td { (str_or_empty(about)) } } }
 }
 
-fn render_schema_type(schema: &Value) -> Markup {
+fn render_schema_type(schema: &Value) -> Html {
     html! {
         @if let Some(name) = schema["$ref"].as_str().and_then(|link| link.rsplit('/').next()) { a href={ "#" (name) } { (name) } }
         @else if let Some(one) = schema["allOf"].get(0) { (render_schema_type(one)) }

@@ -1,7 +1,7 @@
 //! Why a recording stopped, was not made, or came late.
 
 use bytes::Bytes;
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::{parts::NamedOfficial, words::Of};
 use strongroom_proto::activity::{
     Activity, ActivityReport, AnswerDelayRequest, Exemption, FileStatementRequest, Interruption,
@@ -20,7 +20,7 @@ use crate::words::t;
 use crate::{pick, time};
 
 /// Interruptions and exemptions with their papers; nothing where there are none.
-pub(super) fn explanations_section(v: &PageRequest, report: &ActivityReport) -> Markup {
+pub(super) fn explanations_section(v: &PageRequest, report: &ActivityReport) -> Html {
     let paper = |id: &[u8], words: &str| html! { @if !id.is_empty() { div { (parts::link_if_allowed(v, &parts::item_address(id), words)) } } };
     let papers = |first: &[u8], filed: &[Statement], seq: u64| {
         html! {

@@ -1,6 +1,6 @@
 //! Recordings that may belong to a matter of the case system. One form answers for all that raise the same question.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_proto::matter::{AnswerDoubtsRequest, Doubt, ListDoubtsRequest, Matter};
 use strongroom_proto::request;
 
@@ -33,7 +33,7 @@ pub(super) async fn list_uncertain_matches(v: &PageRequest) -> Answer {
     })
 }
 
-fn uncertain_match_row(v: &PageRequest, alike: &[Doubt]) -> Vec<Markup> {
+fn uncertain_match_row(v: &PageRequest, alike: &[Doubt]) -> Vec<Html> {
     let items: Vec<_> = alike.iter().map(|doubt| hex::encode(&doubt.item_id)).collect();
     let answer = |activity: &str, words| {
         let query: Vec<_> = items.iter().map(|item| ("item", item.as_str())).chain([("activity", activity)]).collect();

@@ -1,6 +1,6 @@
 //! 待办提示: findings that the head of a unit is told of, and answers for.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_proto::activity::{AcknowledgeNoticeRequest, ListNoticesRequest, Notice};
 use strongroom_proto::request;
 use strongroom_types::media_facts::Finding;
@@ -48,7 +48,7 @@ pub(super) async fn list(v: &PageRequest) -> Answer {
         })
 }
 
-fn answer_buttons(v: &PageRequest, one: &Notice) -> Markup {
+fn answer_buttons(v: &PageRequest, one: &Notice) -> Html {
     let about = if one.activity_id.is_empty() {
         parts::item_address(&one.item_id)
     } else {

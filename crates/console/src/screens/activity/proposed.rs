@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::words::{DISOWNED, Of};
 use strongroom_proto::activity::{
     Activity, AttachItemRequest, ListVisitsRequest, Officer, OpenActivityRequest, ProposedVisit, SetMomentRequest,
@@ -71,7 +71,7 @@ fn cache_corrected_starts(v: &PageRequest, visits: &[ProposedVisit], items: &[It
 }
 
 /// The recordings of the form. Each can be watched or disowned, and a later one can begin another visit.
-fn recordings_table(v: &PageRequest, visits: &[ProposedVisit], items: &[Item]) -> Markup {
+fn recordings_table(v: &PageRequest, visits: &[ProposedVisit], items: &[Item]) -> Html {
     let visit = visits.iter().find(|visit| items.iter().all(|item| visit.item_ids.contains(&item.item_id)));
     let index_of = |item: &Item| visit?.item_ids.iter().position(|id| *id == item.item_id);
     let row = |(at, item): (usize, &Item)| {
@@ -116,7 +116,7 @@ pub(super) async fn disown_recordings(v: &PageRequest) -> Answer {
     v.redirect_with_done_notice(LIST)
 }
 
-fn visit_row(v: &PageRequest, visit: &ProposedVisit) -> Vec<Markup> {
+fn visit_row(v: &PageRequest, visit: &ProposedVisit) -> Vec<Html> {
     let start = visit.start_unix_ms;
     let is_new = visit.activity_id.is_empty();
     let items: Vec<_> = (0..visit.item_ids.len()).collect();

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::words::VERDICT;
 use strongroom_proto::activity::{ActivityReport, ShowActivityRequest};
 use strongroom_proto::case::ShowCaseRequest;
@@ -103,7 +103,7 @@ pub(super) async fn edit_review_labels(v: &PageRequest) -> Answer {
 }
 
 /// The heading of a visit's first recording: whether it is complete, and each gap.
-fn visit_heading(v: &PageRequest, report: &ActivityReport) -> Markup {
+fn visit_heading(v: &PageRequest, report: &ActivityReport) -> Html {
     let one = report.activity.clone().unwrap_or_default();
     let state = if report.preservation_detail.is_empty() { &report.preservation } else { &report.preservation_detail };
     html! {

@@ -1,6 +1,6 @@
 //! 采集站: how each station was when it last reported, and the cameras that stay away.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_proto::station::{ListStationsRequest, ListUndockedRequest, Station};
 
 use crate::page_request::PageRequest;
@@ -34,7 +34,7 @@ pub(super) async fn list(v: &PageRequest) -> Answer {
         .into_answer(html! { (matter::tab_links_html(v, super::TABS)) .box { (listed) } (undocked) })
 }
 
-fn station_row(v: &PageRequest, one: &Station) -> Vec<Markup> {
+fn station_row(v: &PageRequest, one: &Station) -> Vec<Html> {
     let report = one.report.clone().unwrap_or_default();
     let backlog = match report.backlog_files {
         0 => html! { (v.translate("device-nothing")) },

@@ -2,7 +2,7 @@
 
 use axum::body::Body;
 use http::{StatusCode, header};
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_client::Failure;
 use strongroom_film::ffmpeg::assistant::Assistant;
 use strongroom_film::ffmpeg::desk::{BOXES_PER_SECOND, LOUDNESS_PER_SECOND};
@@ -38,7 +38,7 @@ pub(super) struct Laid<'a> {
 /// The fields that say what is made.
 pub(super) const FIELDS: [&str; 7] = ["boxes", "muted", "start", "end", "picture", "sound", "doubts"];
 
-pub(super) fn desk_html(v: &PageRequest, laid: &Laid<'_>) -> Markup {
+pub(super) fn desk_html(v: &PageRequest, laid: &Laid<'_>) -> Html {
     let ProbedFile { tracks, length_s, .. } = laid.probed;
     let button = |id: &str, words: &str| html! { button.btn id=(id) type="button" { (words) } };
     let field = |field: Field, name: &str| {
@@ -136,7 +136,7 @@ pub(super) fn desk_html(v: &PageRequest, laid: &Laid<'_>) -> Markup {
     }
 }
 
-fn face_search_buttons(v: &PageRequest) -> Markup {
+fn face_search_buttons(v: &PageRequest) -> Html {
     html! { #faces .choices data-boxes-max=(PARTS_MAX) data-keys-max=(KEYS_MAX)
         data-searching=(v.translate("editor-faces-searching"))
         data-found=(v.translate("editor-faces-found"))
@@ -151,7 +151,7 @@ fn face_search_buttons(v: &PageRequest) -> Markup {
 }
 
 /// Each line of a transcript has a tick that mutes it.
-fn transcript_mute_list_html(v: &PageRequest, laid: &Laid<'_>) -> Markup {
+fn transcript_mute_list_html(v: &PageRequest, laid: &Laid<'_>) -> Html {
     html! {
         input #position type="hidden" name="position" value=(v.param("position"));
         input #words type="hidden" name="words" value="";

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use http::{StatusCode, header};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 use strongroom_film::ffmpeg::{
     Offset,
@@ -119,7 +119,7 @@ pub(super) async fn edit_transcript(v: &PageRequest) -> Answer {
     } })
 }
 
-fn player_html(v: &PageRequest, here: &str, probed: &ProbedFile) -> Markup {
+fn player_html(v: &PageRequest, here: &str, probed: &ProbedFile) -> Html {
     let length_s = probed.length_s;
     html! {
         .box.stack {
@@ -170,7 +170,7 @@ fn start_machine_draft(v: &PageRequest, copy: &Viewing, item: &Item, probed: &Pr
 }
 
 /// Begins a job, or shows the one that there is. `transcript.js` asks how far that is, and adds its lines to the form.
-fn machine_draft_controls(v: &PageRequest, copy: &Viewing, has_job: bool) -> Markup {
+fn machine_draft_controls(v: &PageRequest, copy: &Viewing, has_job: bool) -> Html {
     html! {
         @if has_job { #drafting .stack data-address={ (v.path()) "/draft" } data-broken=(v.translate("editor-draft-gone")) {
             input #drafted type="hidden" name="drafted" value=(v.param("drafted"));

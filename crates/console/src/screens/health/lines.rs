@@ -1,13 +1,13 @@
 //! The lines between districts, and the background work.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_i18n::{cell, columns, traffic};
 use strongroom_proto::cluster::{LineStatus, ListWorkRequest, Work};
 
 use crate::page_request::PageRequest;
 use crate::parts::{self, Table};
 
-pub(super) fn network_lines_section(v: &PageRequest, lines: &[LineStatus]) -> Markup {
+pub(super) fn network_lines_section(v: &PageRequest, lines: &[LineStatus]) -> Html {
     let columns = columns![it: LineStatus;
         district, state: cell::code("line_state", &it.state), rate_out: traffic::line_rate_cell(it, it.out_bits_per_second),
         rate_in: traffic::line_rate_cell(it, it.in_bits_per_second), round_trip: traffic::duration_cell(it.round_trip_ms),
@@ -17,7 +17,7 @@ pub(super) fn network_lines_section(v: &PageRequest, lines: &[LineStatus]) -> Ma
     html! { @if !lines.is_empty() { (parts::section_html(v.translate("health-lines"), table.into_html(""))) } }
 }
 
-pub(super) async fn background_work_section(v: &PageRequest) -> Markup {
+pub(super) async fn background_work_section(v: &PageRequest) -> Html {
     let (work, none) = match v.call_cluster(ListWorkRequest {}).await {
         Ok(listed) => (listed.work, v.translate("health-no-work")),
         // A node of an earlier release does not know this call.

@@ -1,6 +1,6 @@
 //! A figure over time as SVG. A sentence beside it says the same, and where samples are missing the line has a gap.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::time::{self, DAY_MS};
 
@@ -29,7 +29,7 @@ pub(super) struct Plot<'a> {
 }
 
 impl Plot<'_> {
-    pub(super) fn into_html(self) -> Markup {
+    pub(super) fn into_html(self) -> Html {
         let now = self.points.last().copied().unwrap_or_default();
         let from = self.points.first().map_or(0, |first| first.0).min(now.0.saturating_sub(SPAN_MS_MIN));
         let to = self.ahead.unwrap_or(now).0;

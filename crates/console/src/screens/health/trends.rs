@@ -1,7 +1,7 @@
 //! The five plots of 运行状况, each with its sentence.
 #![allow(clippy::cast_possible_truncation, reason = "what is plotted is rounded, and far below 2^53")]
 
-use maud::Markup;
+use maud::Html;
 use strongroom_proto::cluster::{Sample, ShowRepairResponse};
 use strongroom_proto::growth;
 
@@ -14,7 +14,7 @@ use crate::words::t;
 /// By then more disks should be there.
 const FULL_PERCENT: f64 = 85.0;
 
-pub(super) fn disk_usage_plot(v: &PageRequest, year: &[Sample], day: &[Sample]) -> Markup {
+pub(super) fn disk_usage_plot(v: &PageRequest, year: &[Sample], day: &[Sample]) -> Html {
     let samples = if year.len() > 24 { year } else { day };
     let points = samples_to_points(samples, |sample| percent_used(sample.used_bytes, sample.free_bytes));
     let (now, full) = points.last().copied().unwrap_or_default();
@@ -41,7 +41,7 @@ pub(super) fn disk_usage_plot(v: &PageRequest, year: &[Sample], day: &[Sample]) 
     Plot { title, sentence, points, top_min: 100.0, unit, ahead, limit: Some(FULL_PERCENT) }.into_html()
 }
 
-pub(super) fn ingest_plot(v: &PageRequest, day: &[Sample]) -> Markup {
+pub(super) fn ingest_plot(v: &PageRequest, day: &[Sample]) -> Html {
     let first = day.first().copied().unwrap_or_default();
     let last = day.last().copied().unwrap_or_default();
     // The sample of now may come a moment after the one before: a rate is never of less than a minute.
@@ -58,7 +58,7 @@ pub(super) fn ingest_plot(v: &PageRequest, day: &[Sample]) -> Markup {
     Plot { title, sentence, points, top_min: 1e6, unit, ahead: None, limit: None }.into_html()
 }
 
-pub(super) fn repair_plot(v: &PageRequest, day: &[Sample], repair: &ShowRepairResponse) -> Markup {
+pub(super) fn repair_plot(v: &PageRequest, day: &[Sample], repair: &ShowRepairResponse) -> Html {
     let now = day.last().copied().unwrap_or_default();
     let left_ms = i64::try_from(repair.left_ms).unwrap_or(i64::MAX);
     let bad = format_count(now.bad_shards);
@@ -83,7 +83,7 @@ pub(super) fn repair_plot(v: &PageRequest, day: &[Sample], repair: &ShowRepairRe
         .into_html()
 }
 
-pub(super) fn clock_lag_plot(v: &PageRequest, day: &[Sample]) -> Markup {
+pub(super) fn clock_lag_plot(v: &PageRequest, day: &[Sample]) -> Html {
     let sentence = t!(v, "health-clock-help");
     lag_plot(
         v,
@@ -93,7 +93,7 @@ pub(super) fn clock_lag_plot(v: &PageRequest, day: &[Sample]) -> Markup {
     )
 }
 
-pub(super) fn checkpoint_wait_plot(v: &PageRequest, day: &[Sample], waiting: u64) -> Markup {
+pub(super) fn checkpoint_wait_plot(v: &PageRequest, day: &[Sample], waiting: u64) -> Html {
     let sentence = t!(v, "health-records-not-cosigned-yet", waiting);
     lag_plot(
         v,
@@ -108,7 +108,7 @@ pub(super) fn percent_used(used_bytes: u64, free_bytes: u64) -> f64 {
     100.0 * used_bytes as f64 / used_bytes.saturating_add(free_bytes).max(1) as f64
 }
 
-fn lag_plot(v: &PageRequest, title: &str, sentence: String, points: Vec<Point>) -> Markup {
+fn lag_plot(v: &PageRequest, title: &str, sentence: String, points: Vec<Point>) -> Html {
     let unit = &|ms| time::format_rough_duration(v, ms as i64);
     Plot { title, sentence, points, top_min: 10_000.0, unit, ahead: None, limit: None }.into_html()
 }

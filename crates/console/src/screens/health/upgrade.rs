@@ -1,6 +1,6 @@
 //! The rules in force, and what an upgrade still has to do.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_i18n::upgrade;
 use strongroom_proto::cluster::ShowStatusResponse;
 
@@ -8,7 +8,7 @@ use crate::page_request::PageRequest;
 use crate::parts::{self, Table};
 use crate::words::t;
 
-pub(super) fn upgrade_section(v: &PageRequest, status: &ShowStatusResponse) -> Markup {
+pub(super) fn upgrade_section(v: &PageRequest, status: &ShowStatusResponse) -> Html {
     let remarks = upgrade::describe_what_upgrade_awaits(status);
     let fillings = upgrade::incomplete_indexes(status);
     parts::section_html(

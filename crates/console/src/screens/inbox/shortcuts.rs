@@ -1,6 +1,6 @@
 //! The work that each role begins by itself, and that no task therefore leads to.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_types::Role::{self, Archivist, Auditor, Custodian, Head, Inspector, Legal, Security, UnitHead};
 
 use crate::icon::Icon;
@@ -23,7 +23,7 @@ const SHORTCUTS: [(&str, &str, Icon, &[Role]); 12] = [
     ("/health", "inbox-see-how-machines-are", Icon::Activity, &Role::ALL),
 ];
 
-pub(super) fn links_html(v: &PageRequest) -> Markup {
+pub(super) fn links_html(v: &PageRequest) -> Html {
     let own = SHORTCUTS.iter().filter(|(.., roles)| v.me.roles.iter().any(|role| roles.contains(role)));
     html! { .shortcuts.no-print { @for (address, words, icon, _) in own {
         (parts::html_if_allowed(v, address, html! { a href=(address) { (icon) (v.translate(words)) } }))

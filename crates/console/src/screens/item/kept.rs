@@ -1,6 +1,6 @@
 //! Why an item is kept and until when: each reason in words, and as a bar on one scale of time.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_i18n::pages;
 use strongroom_proto::catalog::{ExplainItemResponse, Item, RetentionReason};
 use strongroom_types::UnixMillis;
@@ -12,7 +12,7 @@ use crate::{parts, time};
 /// The latest date stands at this percentage of the width. Only a bar without an end goes further.
 const DATED_PERCENT: f64 = 72.0;
 
-pub(super) fn retention_reasons_html(v: &PageRequest, item: &Item, why: &ExplainItemResponse) -> Markup {
+pub(super) fn retention_reasons_html(v: &PageRequest, item: &Item, why: &ExplainItemResponse) -> Html {
     let start = item.retention_start_unix_ms;
     let now = v.now().0;
     let (questions, terms): (Vec<_>, Vec<_>) = why.reasons.iter().partition(|reason| reason.waits);
@@ -48,7 +48,7 @@ pub(super) fn retention_reasons_html(v: &PageRequest, item: &Item, why: &Explain
 }
 
 /// An open question has no bar, since nobody knows when it will be decided.
-fn open_question_html(v: &PageRequest, reason: &RetentionReason, item: &Item) -> Markup {
+fn open_question_html(v: &PageRequest, reason: &RetentionReason, item: &Item) -> Html {
     let own = t!(v, "item-named-by-id", id = hex::encode(&item.item_id));
     let text = v
         .render_wire_message(&reason.text_en, reason.text_en_typed.as_ref())
@@ -59,7 +59,7 @@ fn open_question_html(v: &PageRequest, reason: &RetentionReason, item: &Item) ->
     } }
 }
 
-fn reason_html(v: &PageRequest, reason: &RetentionReason, item: &Item) -> Markup {
+fn reason_html(v: &PageRequest, reason: &RetentionReason, item: &Item) -> Html {
     let start = item.retention_start_unix_ms;
     let text = v
         .lang

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_proto::activity::ActivityReport;
 use strongroom_proto::catalog::Item;
 use strongroom_types::DeviceId;
@@ -80,7 +80,7 @@ pub(super) fn timeline_html(
     ways: &Ways,
     (lead, item): (&Film, &Item),
     tiles: &[Tile<'_>],
-) -> Markup {
+) -> Html {
     let playlist = &sitting.playlist;
     let lanes = visit_films_by_camera(playlist, lead);
     let report = playlist.visits.get(&lead.visit);
@@ -162,7 +162,7 @@ pub(super) fn timeline_html(
 }
 
 /// Each gap of a visit, with its explanation.
-pub(crate) fn gaps_html(v: &PageRequest, report: &ActivityReport) -> Markup {
+pub(crate) fn gaps_html(v: &PageRequest, report: &ActivityReport) -> Html {
     html! { @for gap in &report.gaps { p.late {
         @let from = format_time_of_day(gap.from_unix_ms);
         @let to = format_time_of_day(gap.to_unix_ms);

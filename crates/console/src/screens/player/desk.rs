@@ -1,6 +1,6 @@
 //! The parts around the player: thumbnails, the labels to fill in, and time marks.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_film::ffmpeg::viewing::ProbedFile;
 use strongroom_profile::words::Of;
 use strongroom_proto::catalog::{Item, LabelItemRequest};
@@ -17,7 +17,7 @@ const THUMBNAILS: u32 = 8;
 const MARK: char = '@';
 
 /// Thumbnails of a film, or the pages of a PDF. Thumbnails are footage, and come under the same session.
-pub(super) fn thumbnail_strip(v: &PageRequest, here: &str, shown: &Shown) -> Markup {
+pub(super) fn thumbnail_strip(v: &PageRequest, here: &str, shown: &Shown) -> Html {
     html! { @match shown {
         Shown::Media(ProbedFile { is_still: false, tracks, length_s: Some(length_s), .. }) if tracks.chosen_picture().is_some() => .strip {
             @for at in (0..THUMBNAILS).map(|index| format!("{:.1}", length_s * f64::from(index) / f64::from(THUMBNAILS))) {
@@ -35,7 +35,7 @@ pub(super) fn thumbnail_strip(v: &PageRequest, here: &str, shown: &Shown) -> Mar
 }
 
 /// The labels that the item lacks.
-pub(super) fn missing_labels_form(v: &PageRequest, here: &str, item: &Item) -> Markup {
+pub(super) fn missing_labels_form(v: &PageRequest, here: &str, item: &Item) -> Html {
     html! { @if !item.labels_missing.is_empty() {
         (form_if_may_label(v, item, parts::section_html(v.translate("ui-labels"), html! { form #labels .stack method="post" action={ (here) "/label" } data-in-place {
             (v.form_key_input_html())
@@ -57,7 +57,7 @@ pub(super) async fn save_labels(v: &PageRequest) -> Answer {
     v.redirect_with_done_notice(&format!("/viewing/{}?at={}", viewing.session, v.parse_param::<u32>("at")?))
 }
 
-pub(super) fn time_marks_html(v: &PageRequest, here: &str, item: &Item) -> Markup {
+pub(super) fn time_marks_html(v: &PageRequest, here: &str, item: &Item) -> Html {
     let marks = parse_time_marks(item);
     let form = html! { form #mark method="post" action={ (here) "/mark" } data-in-place {
         (v.form_key_input_html())
@@ -93,7 +93,7 @@ pub(super) async fn add_time_mark(v: &PageRequest) -> Answer {
 }
 
 /// An inspector never labels, and is not told so at every film.
-fn form_if_may_label(v: &PageRequest, item: &Item, form: Markup) -> Markup {
+fn form_if_may_label(v: &PageRequest, item: &Item, form: Html) -> Html {
     let address = format!("{}/label", parts::item_address(&item.item_id));
     html! { @if v.may_open(&address) { (parts::html_if_allowed(v, &address, form)) } }
 }

@@ -1,6 +1,6 @@
 //! The playlist beside the picture: a button for each film, with what the person has done with it.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::playlist::{PART_ITEMS, visit_name};
 use super::ways::Ways;
@@ -12,7 +12,7 @@ use crate::time;
 use crate::viewings::sitting::{Film, Playlist, Sitting};
 use crate::words::t;
 
-pub(super) fn playlist_html(v: &PageRequest, sitting: &Sitting, ways: &Ways, lead: &Film) -> Markup {
+pub(super) fn playlist_html(v: &PageRequest, sitting: &Sitting, ways: &Ways, lead: &Film) -> Html {
     let playlist = &sitting.playlist;
     let [before, after] = ways.openable_films_before_and_after(playlist, lead);
     let step = |id: &str, to: Option<&&Film>, words: &str| {
@@ -52,7 +52,7 @@ pub(super) fn playlist_html(v: &PageRequest, sitting: &Sitting, ways: &Ways, lea
     } }
 }
 
-fn film_entry_html(v: &PageRequest, playlist: &Playlist, film: &Film) -> Markup {
+fn film_entry_html(v: &PageRequest, playlist: &Playlist, film: &Film) -> Html {
     let progress = playlist.lock_progress();
     let id = &film.item.item_id;
     html! {

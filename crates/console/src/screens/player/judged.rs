@@ -1,7 +1,7 @@
 //! Verdicts as they are stored: those of a case review in an item's labels, and those of an inspection in its sheet.
 
 use bytes::Bytes;
-use maud::Markup;
+use maud::Html;
 use strongroom_forms::verdict_label_name_for_case;
 use strongroom_proto::case::Case;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
@@ -51,7 +51,7 @@ fn stored_verdict_answer<'a>(item: &'a Item, case: &Case, name: &str) -> &'a str
     item.labels.get(&verdict_label_name_for_case(name, case)).map_or("", |value| value.trim())
 }
 
-pub(super) fn verdict_tag(v: &PageRequest, passed: bool) -> Markup {
+pub(super) fn verdict_tag(v: &PageRequest, passed: bool) -> Html {
     if passed {
         parts::tag_html(Tone::Green, v.translate("player-passed"))
     } else {

@@ -1,6 +1,6 @@
 //! The lines of a transcript as a table.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_film::transcript::{Line, Transcript};
 use strongroom_types::text::fold_lookalikes;
 
@@ -8,7 +8,7 @@ use crate::page_request::PageRequest;
 use crate::parts::{self, Tone, cells, matter::table_with_translated_heads};
 
 /// The lines that have these words.
-pub(super) fn matching_lines_html(v: &PageRequest, transcript: &Transcript, sought: &str) -> Markup {
+pub(super) fn matching_lines_html(v: &PageRequest, transcript: &Transcript, sought: &str) -> Html {
     let rows = lines_with_words(transcript, sought).map(|line| {
         cells![
             format!("{:.8}", line.from.to_string()),

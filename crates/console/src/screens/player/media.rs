@@ -7,7 +7,7 @@ use axum::body::Body;
 use bytes::Bytes;
 use futures::{Stream, StreamExt as _};
 use http::{StatusCode, header};
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_client::Failure;
 use strongroom_film::ffmpeg::SearchDepth;
 use strongroom_film::ffmpeg::viewing::{ProbedFile, SessionItem};
@@ -61,7 +61,7 @@ pub(super) async fn detect_item_format<'a>(v: &PageRequest, viewing: &'a Viewing
 }
 
 /// The video or image element. `stage.js` gives it its address. A further camera began `later_ms` after the leading one.
-pub(super) fn media_element(v: &PageRequest, viewing: &Viewing, shown: &Shown, later_ms: Option<i64>) -> Markup {
+pub(super) fn media_element(v: &PageRequest, viewing: &Viewing, shown: &Shown, later_ms: Option<i64>) -> Html {
     let id = later_ms.is_none().then_some("footage");
     let here = format!("/viewing/{}", viewing.session);
     let alt = v.translate("player-picture-that-is-viewed");

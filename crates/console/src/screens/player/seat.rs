@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_proto::convert;
 use strongroom_types::{ErrorKind, Reason};
 
@@ -85,7 +85,7 @@ pub(super) fn scope_page_address(scope: &Scope) -> String {
 }
 
 /// The fields of a form that opens a film. They suffice to begin the sitting again after its last view has ended.
-pub(super) fn hidden_sitting_fields(v: &PageRequest, sitting: &Sitting) -> Markup {
+pub(super) fn hidden_sitting_fields(v: &PageRequest, sitting: &Sitting) -> Html {
     html! {
         (v.form_key_input_html())
         @for (name, value) in [("sitting", sitting.id.as_str()), (ASKED, "yes"), ("reason", sitting.reason.as_str())] {

@@ -1,6 +1,6 @@
 //! The frame of the review screen: the pictures under their watermark, the player's buttons, and a column beside them.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::seat::HEARTBEAT;
 use crate::icon::Icon;
@@ -17,16 +17,16 @@ pub(crate) struct Stage {
     /// The record of the session, for the watermark.
     pub(crate) record_seq: u64,
     /// One of them holds the element `#footage`.
-    pub(crate) tiles: Vec<Markup>,
+    pub(crate) tiles: Vec<Html>,
     /// Why nothing can be shown.
     pub(crate) failure: Option<String>,
     pub(crate) is_film: bool,
     pub(crate) is_converted: bool,
     /// When the film began by the wall clock.
     pub(crate) from_ms: Option<i64>,
-    pub(crate) above: Markup,
-    pub(crate) below: Markup,
-    pub(crate) beside: Markup,
+    pub(crate) above: Html,
+    pub(crate) below: Html,
+    pub(crate) beside: Html,
 }
 
 impl Stage {
@@ -50,7 +50,7 @@ impl Stage {
         } })
     }
 
-    fn alerts_html(&self, v: &PageRequest) -> Markup {
+    fn alerts_html(&self, v: &PageRequest) -> Html {
         html! {
             noscript { (parts::callout(Tone::Amber, v.translate("player-player-needs-javascript"))) }
             #undecodable role="alert" hidden[self.failure.is_none()] { (parts::callout(Tone::Amber, html! {
@@ -67,7 +67,7 @@ impl Stage {
         }
     }
 
-    fn player_html(&self, v: &PageRequest) -> Markup {
+    fn player_html(&self, v: &PageRequest) -> Html {
         let office = v.join_words(v.me.roles.iter().map(|role| v.role_display_name(role.name())));
         html! { #player tabindex="-1" {
             .picture.several[self.tiles.len() > 1].rows[self.tiles.len() > 2] {

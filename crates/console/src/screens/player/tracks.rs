@@ -1,6 +1,6 @@
 //! A file can hold several cameras and microphones, and a player shows one of each. So every page with a player names them all.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_film::ffmpeg::viewing::ProbedFile;
 use strongroom_film::ffmpeg::{Track, TrackChoice, Tracks};
 
@@ -24,7 +24,7 @@ pub(crate) fn chosen_tracks_query_string(tracks: &Tracks) -> String {
     kinds_with_several_tracks(tracks).filter_map(|(name, _, chosen)| Some(format!("&{name}={}", chosen?))).collect()
 }
 
-pub(crate) fn track_notes_html(v: &PageRequest, tracks: &Tracks) -> Markup {
+pub(crate) fn track_notes_html(v: &PageRequest, tracks: &Tracks) -> Html {
     let pictures = tracks.pictures.len();
     let sounds = tracks.sounds.len();
     let others = tracks.others;
@@ -36,7 +36,7 @@ pub(crate) fn track_notes_html(v: &PageRequest, tracks: &Tracks) -> Markup {
 }
 
 /// Says that only a part of the file was searched, so that nobody takes a film for silent whose sound begins later.
-pub(super) fn partial_search_note_html(v: &PageRequest, tracks: &Tracks) -> Markup {
+pub(super) fn partial_search_note_html(v: &PageRequest, tracks: &Tracks) -> Html {
     let link = html! { " " a #search-tracks href=(v.address_with_param(SEARCH, "all")) { (v.translate("player-search-tracks")) } };
     html! { @if tracks.may_have_more {
         @if tracks.chosen_sound().is_none() { (parts::callout(Tone::Amber, html! { (v.translate("player-no-sound-so-far")) (link) })) }
@@ -45,7 +45,7 @@ pub(super) fn partial_search_note_html(v: &PageRequest, tracks: &Tracks) -> Mark
 }
 
 /// Opens the same page with another track.
-pub(crate) fn track_switch_links_html(v: &PageRequest, tracks: &Tracks) -> Markup {
+pub(crate) fn track_switch_links_html(v: &PageRequest, tracks: &Tracks) -> Html {
     let address = |name: &str, number: usize| v.address_with_param(name, &number.to_string());
     html! { @for (name, all, chosen) in kinds_with_several_tracks(tracks) { nav.tabs.tracks aria-label=(track_kind_name(v, name)) {
         @for (number, words) in playable_track_choices(v, name, all) {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_forms::verdict_label_name_for_case;
 use strongroom_profile::{Profile, act::Act, words::Of};
 use strongroom_proto::case::Case;
@@ -43,7 +43,7 @@ struct Proposal {
 /// The two ways to give a verdict.
 struct Choice<'a> {
     /// What the one button affirms, with its hidden fields.
-    affirmed: Markup,
+    affirmed: Html,
     affirm: &'a str,
     /// The whole form.
     fields: Vec<Field>,
@@ -56,7 +56,7 @@ pub(super) async fn fetch_decision_panel_html(
     seat: &Seat,
     ways: &Ways,
     item: &Item,
-) -> Result<Markup, Stop> {
+) -> Result<Html, Stop> {
     let playlist = &seat.sitting.playlist;
     let id = hex::encode(&item.item_id);
     let given = playlist.lock_progress().verdicts.get(&item.item_id).copied();
@@ -301,7 +301,7 @@ fn case_verdict_inputs(v: &PageRequest, item: &Item, case: &Case) -> Choice<'sta
     }
 }
 
-fn verdict_forms_html(v: &PageRequest, seat: &Seat, ways: &Ways, choice: &Choice<'_>) -> Markup {
+fn verdict_forms_html(v: &PageRequest, seat: &Seat, ways: &Ways, choice: &Choice<'_>) -> Html {
     let playlist = &seat.sitting.playlist;
     let [before, after] = playlist
         .find_film(&seat.viewing.items[0].item_id)
@@ -309,7 +309,7 @@ fn verdict_forms_html(v: &PageRequest, seat: &Seat, ways: &Ways, choice: &Choice
         .unwrap_or_default();
     let mut waiting = after.into_iter().chain(before).map(|film| &film.item);
     let next = waiting.find(|item| playlist.awaits_verdict(item));
-    let form = |id: &str, fields: &Markup, words: &str| {
+    let form = |id: &str, fields: &Html, words: &str| {
         html! { form.stack id=(id) method="post" action={ (seat.address()) "/verdict" } data-in-place {
             (v.form_key_input_html())
             @if let Some(next) = next { input type="hidden" name="next" value=(hex::encode(&next.item_id)); }
@@ -333,7 +333,7 @@ fn verdict_forms_html(v: &PageRequest, seat: &Seat, ways: &Ways, choice: &Choice
     }
 }
 
-async fn fetch_request_decision_html(v: &PageRequest, request: &Request) -> Result<Markup, Stop> {
+async fn fetch_request_decision_html(v: &PageRequest, request: &Request) -> Result<Html, Stop> {
     let to = |verb: &str| format!("{}/{verb}", matter::address_by_kind_and_id("requests", &request.request_id));
     let facts = parts::request_facts(v, request)
         .with_fact(v.translate("report-act"), v.translate_code("request act", request.act_word()));

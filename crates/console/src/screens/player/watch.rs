@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::join_all;
-use maud::{Markup, Render, html};
+use maud::{Html, ToHtml, html};
 use strongroom_profile::act::Act;
 use strongroom_proto::access::BeginViewRequest;
 use strongroom_proto::convert;
@@ -30,7 +30,7 @@ use crate::{guard, streaming, url};
 const KEPT_MAX: usize = 12;
 
 /// Plays at once where the reason is evident, and else asks for one. `first` may be empty.
-pub(crate) fn button(v: &PageRequest, scope: &Scope, first: &[u8], words: impl Render) -> Markup {
+pub(crate) fn button(v: &PageRequest, scope: &Scope, first: &[u8], words: impl ToHtml) -> Html {
     let address = scope.review_address(first);
     html! { @if v.may_open(&address) {
         form.inline method="post" action=(address) { (v.form_key_input_html()) button.btn.go.watch { (words) } }
@@ -287,7 +287,7 @@ fn set_request_button_for_refusal(v: &PageRequest, item_id: &[u8]) {
 }
 
 /// A person who asked to view this item already is led to that request, and not told to ask again.
-async fn existing_request_note(v: &PageRequest, item_id: &Bytes) -> Result<Markup, Stop> {
+async fn existing_request_note(v: &PageRequest, item_id: &Bytes) -> Result<Html, Stop> {
     let mut open = Vec::new();
     for state in ["approved", "pending"] {
         let item_id = item_id.clone();

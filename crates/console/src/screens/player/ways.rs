@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_proto::catalog::Item;
 
 use super::seat;
@@ -62,7 +62,7 @@ impl Ways {
     }
 
     /// Why a film is not opened here, and the way to it.
-    pub(super) fn why_not_openable_html(&self, v: &PageRequest, film: &Film) -> Markup {
+    pub(super) fn why_not_openable_html(&self, v: &PageRequest, film: &Film) -> Html {
         html! { @match self.permission_for_film(film) {
             _ if is_wholly_lost(&film.item) => p.small.dim { (v.translate("player-item-lost")) },
             Some(View::Refused(refusal)) => (parts::refusal_small_print(v, refusal)),

@@ -1,7 +1,7 @@
 //! Transcripts, shown and searched. They are footage: no index has their words, and a search is a recorded view of each.
 
 use bytes::Bytes;
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_film::ffmpeg::viewing::SessionItem;
 use strongroom_film::transcript::Transcript;
 use strongroom_profile::derived::Method;
@@ -33,11 +33,7 @@ const STEP_ITEMS: u32 = 100;
 const STEP_CALLS_MAX: usize = 10;
 
 /// The transcript that was opened beside a film, and buttons that open its others.
-pub(super) async fn fetch_transcript_panel_html(
-    v: &PageRequest,
-    sitting: &Sitting,
-    film: &Film,
-) -> Result<Markup, Stop> {
+pub(super) async fn fetch_transcript_panel_html(v: &PageRequest, sitting: &Sitting, film: &Film) -> Result<Html, Stop> {
     let mut others = v.fetch_items(&film.item.derived_item_ids).await?;
     others.retain(|one| is_transcript(one) && one.withdrawn_record_seq == 0);
     if others.is_empty() {
@@ -136,7 +132,7 @@ pub(super) async fn search_transcripts(v: &PageRequest) -> Answer {
     }
     Page::new(title).with_html_beside_title(parts::user_text_html(sought)).into_answer(html! {
         (left_out)
-        @if items.is_empty() && left_out.0.is_empty() {
+        @if items.is_empty() && parts::is_blank(&left_out) {
             .box { @if next.is_empty() && !v.has_param("page") { (v.translate("player-items-no-transcript")) } @else { (v.translate("player-step-no-transcript")) } }
         }
         @for one in found { (one) }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_i18n::{columns, figures, pages};
 use strongroom_profile::{figures::Figure, words::Of};
 use strongroom_proto::report::{Counted, ListFiguresRequest};
@@ -94,11 +94,11 @@ async fn build_table(v: &PageRequest, figure: Figure, all: &[Counted]) -> Table 
         ]
     };
     let rows: Vec<_> = all.iter().map(row).collect();
-    let is_used = |column: &usize| rows.iter().any(|row| !row[*column].1.0.is_empty());
+    let is_used = |column: &usize| rows.iter().any(|row| !parts::is_blank(&row[*column].1));
     let used: Vec<_> = (0..rows.first().map_or(0, |row| row.len())).filter(is_used).collect();
     let heads: Vec<_> = used.iter().map(|column| rows[0][*column].0).collect();
     Table::new(&heads)
-        .with_rows(rows.iter().map(|row| used.iter().map(|column| Markup::clone(&row[*column].1)).collect()))
+        .with_rows(rows.iter().map(|row| used.iter().map(|column| Html::clone(&row[*column].1)).collect()))
 }
 
 fn describe_row_detail(v: &PageRequest, figure: Figure, one: &Counted) -> String {

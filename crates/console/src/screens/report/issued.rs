@@ -1,6 +1,6 @@
 //! 已发通报: a report as it was sealed, its corrections, and the form that issues either.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_i18n::figures::{self, FigureChange};
 use strongroom_profile::figures::Figure;
 use strongroom_proto::report::{Counted, Edition, IssueReportRequest, ShowReportRequest, ShowReportResponse};
@@ -48,7 +48,7 @@ pub(super) fn issue_or_correct_button(
     month: &Month,
     report: &ShowReportResponse,
     changes: &[FigureChange<'_>],
-) -> Markup {
+) -> Html {
     let words = match &report.edition {
         None if report.month_over => v.translate("report-issue"),
         Some(edition) if Some(edition) == newest_edition(report, &report.unit_id) && !changes.is_empty() => {
@@ -153,13 +153,13 @@ fn edition_name(v: &PageRequest, edition: &Edition) -> String {
     }
 }
 
-fn edition_link(v: &PageRequest, edition: &Edition) -> Markup {
+fn edition_link(v: &PageRequest, edition: &Edition) -> Html {
     let words = format!("{} {}", edition_name(v, edition), time::format_date(edition.at_unix_ms));
     parts::link_if_allowed(v, &v.address_with_param("record", &edition.record_seq.to_string()), &words)
 }
 
 /// Who issued it and when. The digest is always printed, because it is what ties the paper to the ledger.
-fn issued_by_note_html(v: &PageRequest, report: &ShowReportResponse, edition: &Edition) -> Markup {
+fn issued_by_note_html(v: &PageRequest, report: &ShowReportResponse, edition: &Edition) -> Html {
     let proof = t!(v, "report-sealed-as", record = edition.record_seq, digest = hex::encode(&edition.sha256));
     parts::callout(
         Tone::Green,
@@ -178,7 +178,7 @@ fn issued_by_note_html(v: &PageRequest, report: &ShowReportResponse, edition: &E
     )
 }
 
-fn changes_section(v: &PageRequest, month: &Month, changes: &[FigureChange<'_>]) -> Markup {
+fn changes_section(v: &PageRequest, month: &Month, changes: &[FigureChange<'_>]) -> Html {
     let row = |change: &FigureChange<'_>| {
         let unit = Whose::for_unit(change.unit);
         let whose = Whose { person: Some(change.person.to_owned()), ..unit.clone() };

@@ -2,7 +2,7 @@
 //! figure leads to the list behind it.
 
 use futures::future::try_join_all;
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::figures::Figure;
 use strongroom_proto::activity::ListNoticesRequest;
 use strongroom_proto::report::ListStoredRequest;
@@ -63,7 +63,7 @@ async fn fetch_monthly_tallies(v: &PageRequest, last: Month, count: usize) -> Re
 }
 
 /// The month's total, and a bar for each month. Bars begin at zero.
-fn trend_chart_html(v: &PageRequest, months: &[Tally], column: Column) -> Markup {
+fn trend_chart_html(v: &PageRequest, months: &[Tally], column: Column) -> Html {
     let all = &Whose::ALL;
     let now = &months[0];
     let value = |tally: &Tally| match column {
@@ -93,7 +93,7 @@ fn trend_chart_html(v: &PageRequest, months: &[Tally], column: Column) -> Markup
 }
 
 /// What each unit has to decide and has stored now, whichever month is shown.
-async fn fetch_pending_and_storage_html(v: &PageRequest) -> Result<Markup, Stop> {
+async fn fetch_pending_and_storage_html(v: &PageRequest) -> Result<Html, Stop> {
     let stored = v.call_cluster(ListStoredRequest {}).await?;
     let mut rows = Vec::new();
     let mut total = [0_u64; 3];

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_i18n::{figures, pages};
 
 use super::columns::{Column, GROUPS, LAST_IN_FILES, Tally, Whose};
@@ -18,7 +18,7 @@ pub(super) struct Compared<'a> {
     pub(super) before: &'a Tally,
 }
 
-pub(super) fn group_by_select_html(v: &PageRequest) -> Markup {
+pub(super) fn group_by_select_html(v: &PageRequest) -> Html {
     filter::labelled_select(
         v,
         "by",
@@ -28,7 +28,7 @@ pub(super) fn group_by_select_html(v: &PageRequest) -> Markup {
 }
 
 /// A figure that leads to its list.
-pub(super) fn figure_link_html(v: &PageRequest, tally: &Tally, whose: &Whose, column: Column) -> Markup {
+pub(super) fn figure_link_html(v: &PageRequest, tally: &Tally, whose: &Whose, column: Column) -> Html {
     let text =
         Some(tally.cell(whose, column).to_text()).filter(|text| !text.is_empty()).unwrap_or_else(|| "—".to_owned());
     html! { @match tally.cell_drill_down_address(v, whose, column) {
@@ -37,13 +37,13 @@ pub(super) fn figure_link_html(v: &PageRequest, tally: &Tally, whose: &Whose, co
     } }
 }
 
-pub(super) fn column_meanings_html(v: &PageRequest, columns: &[Column]) -> Markup {
+pub(super) fn column_meanings_html(v: &PageRequest, columns: &[Column]) -> Html {
     html! { dl.meanings { @for column in columns { div { dt { (column.heading(v)) } dd { (column.explanation_text(v)) } } } } }
 }
 
 impl Compared<'_> {
     /// Every table, with what its figures count.
-    pub(super) fn all_tables_html(self, v: &PageRequest) -> Markup {
+    pub(super) fn all_tables_html(self, v: &PageRequest) -> Html {
         html! {
             @for (title, columns) in GROUPS { (self.table_html(v, v.translate(title), columns)) }
             (self.unknown_figures_html(v))
@@ -54,7 +54,7 @@ impl Compared<'_> {
         }
     }
 
-    pub(super) fn table_html(self, v: &PageRequest, title: &str, columns: &[Column]) -> Markup {
+    pub(super) fn table_html(self, v: &PageRequest, title: &str, columns: &[Column]) -> Html {
         let is_by_person = v.has_param("by");
         html! { section.box.report {
             h2 { (title) small { (t!(v, "report-month-before-in-brackets", month = self.before.month.name)) } }
@@ -82,7 +82,7 @@ impl Compared<'_> {
         self.now.later.keys().chain(self.before.later.keys()).map(String::as_str).collect()
     }
 
-    fn unknown_figures_html(self, v: &PageRequest) -> Markup {
+    fn unknown_figures_html(self, v: &PageRequest) -> Html {
         let figures = self.unknown_figure_names();
         html! { @if !figures.is_empty() { section.box.report {
             h2 { (v.translate("report-group-later")) small { (t!(v, "report-month-before-in-brackets", month = self.before.month.name)) } }

@@ -1,6 +1,6 @@
 //! The steps that people take at a request: by their own key, by a signed paper, or by word of mouth.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::act::Act;
 use strongroom_proto::request;
 use strongroom_proto::request::{
@@ -169,7 +169,7 @@ fn form_with_request_facts(v: &PageRequest, request: &Request, title: &str) -> F
         .with_introduction(parts::request_facts(v, request))
 }
 
-fn title_and_warnings_html(v: &PageRequest, request: &Request) -> Markup {
+fn title_and_warnings_html(v: &PageRequest, request: &Request) -> Html {
     html! {
         b { (parts::link_if_allowed(v, &page_address(request), &format!("{} {}", request.request_id, title(v, request)))) }
         (parts::request_warnings(v, request))

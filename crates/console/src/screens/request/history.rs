@@ -1,6 +1,6 @@
 //! 经过: the steps of a request, and what came of each copy.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::act::Act;
 use strongroom_proto::request::{Request, Step};
 
@@ -10,7 +10,7 @@ use crate::time;
 use crate::viewings::Purpose;
 
 /// The latest comes first.
-pub(super) fn history_html(v: &PageRequest, request: &Request) -> Markup {
+pub(super) fn history_html(v: &PageRequest, request: &Request) -> Html {
     let mut rows = Vec::new();
     for step in request.steps.iter().chain(&request.checks) {
         let what = html! {
@@ -40,7 +40,7 @@ pub(super) fn history_html(v: &PageRequest, request: &Request) -> Markup {
 }
 
 /// Leads back to a download that the person has begun at this console, and not ended.
-pub(super) fn resume_download_note(v: &PageRequest, request: &Request) -> Markup {
+pub(super) fn resume_download_note(v: &PageRequest, request: &Request) -> Html {
     let open = v.console.viewings.for_person(&v.me.name);
     let copy = open.iter().find(|one| one.purpose == Purpose::Copy && one.request == request.request_id);
     html! { @if let Some(copy) = copy { (parts::callout(Tone::Amber, html! {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use strongroom_profile::{
     Profile,
     acts::{ActRule, RecipientKind, RequestAct},
@@ -93,7 +93,7 @@ pub(super) async fn submit_request(v: &PageRequest) -> Answer {
 }
 
 /// Every use that the rules know. What the reader may not ask for stands there too, with who may.
-fn use_choices_html(v: &PageRequest, profile: &Profile, items: &[Item]) -> Markup {
+fn use_choices_html(v: &PageRequest, profile: &Profile, items: &[Item]) -> Html {
     let mut table =
         Table::new(&[v.translate("request-use"), v.translate("request-approval"), ""]).right_align_columns(&[2]);
     for (_, act) in ACTS {
@@ -115,7 +115,7 @@ fn use_choices_html(v: &PageRequest, profile: &Profile, items: &[Item]) -> Marku
     }
 }
 
-fn use_choice_cells(v: &PageRequest, act: RequestAct, rule: &ActRule) -> Vec<Markup> {
+fn use_choice_cells(v: &PageRequest, act: RequestAct, rule: &ActRule) -> Vec<Html> {
     let purpose = rule.purpose.as_ref().map_or("", |purpose| &purpose.code);
     let step = if v.me.roles.iter().any(|role| rule.requesters.contains(role)) {
         let words = t!(v, "request-ask-to-act", act = v.translate_code("request act", act.name()));
