@@ -42,7 +42,11 @@ pub fn replace_item_name_with_id(line: &[OsString], error: &Error) -> Result<Opt
     let (name, rest) = said.split_at(said.find(['=', '@']).unwrap_or(said.len()));
     // A file name is not a mistyped id, which the parser's own error explains.
     let is_file_name = name.contains('.') && rest.is_empty();
-    let Some(found) = connect_and_find_items(line, name) else {
+    let found = match connect_and_find_items(line, name) {
+        Err(failure) if is_file_name => return Err(failure),
+        found => found.unwrap_or_default(),
+    };
+    let Some(found) = found else {
         let message = msg!("item-name-not-looked-up", name = Message::quoted(name));
         return if is_file_name {
             Err(Failure::usage(message).or_hint(msg!("hint-reach-cluster-or-give-id")))
@@ -73,8 +77,9 @@ pub fn replace_item_name_with_id(line: &[OsString], error: &Error) -> Result<Opt
     }
 }
 
-/// The items that are called so, as far as the caller may see them.
-fn connect_and_find_items(line: &[OsString], name: &str) -> Option<Vec<Item>> {
+/// The items that are called so, as far as the caller may see them; none if the cluster does not say. It fails for a context
+/// or an identity that does not exist.
+fn connect_and_find_items(line: &[OsString], name: &str) -> Result<Option<Vec<Item>>, Failure> {
     let is_option = |word: &OsString| ["--context", "--as"].iter().any(|option| *word == **option);
     let mut early = vec![OsString::from("strongroom")];
     for (at, word) in line.iter().enumerate() {
@@ -85,11 +90,12 @@ fn connect_and_find_items(line: &[OsString], name: &str) -> Option<Vec<Item>> {
             early.extend(line[at..].iter().take(2).cloned());
         }
     }
-    let globals = Early::try_parse_from(early).ok()?.globals.with_default_context();
-    let context = globals.load_context().ok()?;
-    query_on_separate_thread(&context, globals.choose_identity(&context, UsualRole::Legal), async |client| {
-        find_items_by_name(&client, name).await
-    })
+    let Ok(early) = Early::try_parse_from(early) else { return Ok(None) };
+    let globals = early.globals.with_default_context();
+    let context = globals.load_context()?;
+    let identity = globals.choose_identity(&context, UsualRole::Legal);
+    context.identity(identity)?;
+    Ok(query_on_separate_thread(&context, identity, async |client| find_items_by_name(&client, name).await))
 }
 
 async fn find_items_by_name(client: &Client, name: &str) -> Option<Vec<Item>> {

@@ -216,6 +216,17 @@ fn a_cluster_is_created_from_files_in_every_saved_form_and_a_film_in_their_place
 }
 
 #[test]
+fn a_file_name_for_an_item_does_not_hide_a_wrong_identity_or_context() {
+    let cluster = Cluster::start_new(BINARY, Shape::three_nodes());
+    let told = cluster.run_expecting_failure(2, &["--as", "Legal", "item", "explain", "clip.mp4"]);
+    assert!(told.contains("has no identity"), "{told}");
+
+    let output = cluster.run_with_context(&cluster.scratch_path("absent.toml"), &["item", "explain", "clip.mp4"]);
+    let told = String::from_utf8_lossy(&output.stderr);
+    assert!(told.contains("could not read the context file"), "{told}");
+}
+
+#[test]
 fn packages_grow_with_their_items_and_carry_any_name() {
     let cluster = Cluster::start_new(BINARY, Shape::three_nodes());
     let run =
