@@ -63,7 +63,7 @@ pub(crate) fn unit_of_new_original(
     }
     // A log often has no time of its own, and its sender need not say that it is a companion.
     if Rules::read(rows)?.files_unannounced_companions_with_film()
-        && let Some(film) = ties::find_film_of_new_original(rows, about, now)?
+        && let Some(film) = ties::find_last_film_of_new_original(rows, about, now)?
     {
         return Ok(Some(film.description.unit));
     }

@@ -37,19 +37,27 @@ pub(crate) fn index_and_link_item(rows: &mut dyn Rows, id: ItemId, item: &ItemRo
     link_to_same_named_items(rows, &aliases)
 }
 
-/// The film that an original which arrives now will be tied to as a companion. Of several it is the last that came, because
-/// a camera uses its names again.
-pub(crate) fn find_film_of_new_original(
+/// The films, stored or gone, that an original which arrives now will be tied to as a companion.
+pub(crate) fn find_films_of_new_original(
+    rows: &dyn Rows,
+    about: &Description,
+    now: UnixMillis,
+) -> Result<Vec<ItemId>, RowError> {
+    let aliases = Aliases::from_new_original(rows, about, now)?;
+    if about.derived.is_some() || !aliases.may_be_of_kind(Kind::Companion, &about.file_name) {
+        return Ok(Vec::new());
+    }
+    find_same_named_items(rows, (&aliases, &about.file_name), Kind::Companion, Kind::Film)
+}
+
+/// The last of those films that came and is stored, because a camera uses its names again.
+pub(crate) fn find_last_film_of_new_original(
     rows: &dyn Rows,
     about: &Description,
     now: UnixMillis,
 ) -> Result<Option<ItemRow>, RowError> {
-    let aliases = Aliases::from_new_original(rows, about, now)?;
-    if about.derived.is_some() || !aliases.may_be_of_kind(Kind::Companion, &about.file_name) {
-        return Ok(None);
-    }
     let mut films = Vec::new();
-    for film in find_same_named_items(rows, (&aliases, &about.file_name), Kind::Companion, Kind::Film)? {
+    for film in find_films_of_new_original(rows, about, now)? {
         films.extend(ITEMS.read(rows, &film)?);
     }
     Ok(films.into_iter().max_by_key(|film| film.seq))

@@ -65,9 +65,23 @@ pub(super) fn earlier_retention_start(
     (about, original): (&Description, &ReceivedOriginal),
     now: UnixMillis,
 ) -> Result<Option<UnixMillis>, Stop> {
-    // A companion or a derived item stays as long as its footage.
-    let is_footage = |about: &Description| !about.is_companion() && !about.device.is_desk();
-    if !are_bytes_enough_to_identify(decision, about, original) || !is_footage(about) {
+    if !is_footage(about) {
+        return Ok(None);
+    }
+    retention_start_by_bytes(decision, (about, original), now)
+}
+
+/// A companion or a derived item stays as long as its footage.
+fn is_footage(about: &Description) -> bool {
+    !about.is_companion() && !about.device.is_desk()
+}
+
+fn retention_start_by_bytes(
+    decision: &Decision<'_>,
+    (about, original): (&Description, &ReceivedOriginal),
+    now: UnixMillis,
+) -> Result<Option<UnixMillis>, Stop> {
+    if !are_bytes_enough_to_identify(decision, about, original) {
         return Ok(None);
     }
     let rows = &*decision.rows;

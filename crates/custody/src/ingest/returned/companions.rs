@@ -1,14 +1,20 @@
 //! Logs and previews that arrive again after their disposal. Like their film, they are not late, and get no new term.
 //! One that was removed as a secret is known again, however short it is.
 
-use strongroom_types::{ItemId, UnixMillis, rows::RowError, time::DAY_MS};
+use strongroom_types::{
+    ItemId, UnixMillis,
+    rows::{RowError, Rows},
+    time::DAY_MS,
+};
 
 use crate::{
     base::{record::Fact, step::Stop},
+    field::ties,
     item::{
-        Description, ITEMS, ReceivedOriginal, bytes,
+        Description, ITEMS, ItemRow, ReceivedOriginal, bytes,
         companion::{self, APART_MS_MAX},
         derived,
+        ending::Ending,
         tombstone::{self, Tombstone},
     },
     registers::decision::Decision,
@@ -27,13 +33,39 @@ pub(in crate::ingest) fn earlier_retention_start(
         return Ok(None);
     }
     let with_film = super::companion_retention_start(decision, about, original)?;
-    if with_film.is_some()
-        || now.ms_since(about.recorded_start) < AGE_MS_MIN
-        || has_never_disposed_film(decision, about)?
-    {
+    if with_film.is_some() || now.ms_since(about.recorded_start) < AGE_MS_MIN {
         return Ok(with_film);
     }
+    let films = read_stored_films(&*decision.rows, about)?;
+    // Its first upload may have had another name or time, and so no tie to the film that is back.
+    if films.iter().any(ItemRow::is_resealed_after_disposal)
+        && let Some(start) = super::retention_start_by_bytes(decision, (about, original), now)?
+    {
+        return Ok(Some(start));
+    }
+    if !films.iter().all(ItemRow::is_resealed_after_disposal) {
+        return Ok(None);
+    }
     Ok(retention_start_from_seal_record(decision, about, original)?)
+}
+
+/// Whether its name makes it the companion of films that have never been away. Then it is no footage that comes back,
+/// although its sender may not have called it a companion.
+pub(in crate::ingest) fn is_named_for_kept_film(
+    rows: &dyn Rows,
+    about: &Description,
+    now: UnixMillis,
+) -> Result<bool, RowError> {
+    if Ending::from_file_name(&about.file_name) != Ending::Companion {
+        return Ok(false);
+    }
+    let films = ties::find_films_of_new_original(rows, about, now)?;
+    for film in &films {
+        if ITEMS.read(rows, film)?.is_none_or(|row| row.is_resealed_after_disposal()) {
+            return Ok(false);
+        }
+    }
+    Ok(!films.is_empty())
 }
 
 /// The removed item that a short companion was. Its bytes alone do not tell, so camera, name and start must agree too.
@@ -56,18 +88,14 @@ pub(super) fn find_matching_removed_item(
     Ok(None)
 }
 
-/// Whether it goes with a stored film that has never been away.
-fn has_never_disposed_film(decision: &Decision<'_>, about: &Description) -> Result<bool, RowError> {
-    let rows = &*decision.rows;
-    for film in derived::film_named_by_companion(about)
-        .into_iter()
-        .chain(companion::find_namesake_films_or_companions(rows, about)?)
-    {
-        if ITEMS.read(rows, &film)?.is_some_and(|row| !row.is_resealed_after_disposal()) {
-            return Ok(true);
-        }
+/// The stored films that a companion names, or whose name it has.
+fn read_stored_films(rows: &dyn Rows, about: &Description) -> Result<Vec<ItemRow>, RowError> {
+    let named = derived::film_named_by_companion(about);
+    let mut films = Vec::new();
+    for film in named.into_iter().chain(companion::find_namesake_films_or_companions(rows, about)?) {
+        films.extend(ITEMS.read(rows, &film)?);
     }
-    Ok(false)
+    Ok(films)
 }
 
 /// No index has the name of a film that went before rules version 6. The companion's own seal has its name and time.
