@@ -350,10 +350,9 @@ pub(crate) fn recording_quarantine_refusal(
     if !Rules::read(rows)?.ties_companions_by_every_name() {
         return earlier::recording_quarantine_refusal(rows, id);
     }
-    let own = trace::read_item_or_trace(rows, id)?
-        .map(|own| derived::films_or_original_of(rows, id, &own))
-        .transpose()?
-        .unwrap_or_default();
+    let part = trace::read_item_or_trace(rows, id)?;
+    let named = part.as_ref().and_then(|part| derived::film_named_by_companion(&part.item.description));
+    let own = part.map(|part| derived::films_or_original_of(rows, id, &part)).transpose()?.unwrap_or_default();
     let mut waiting = Vec::new();
     let mut admitted = Vec::new();
     for (other, member) in Recording::load(rows, id)?.iter() {
@@ -368,7 +367,8 @@ pub(crate) fn recording_quarantine_refusal(
             (false, _) => {}
         }
     }
-    let shut = waiting.iter().find(|(_, film)| !admitted.contains(&film.original));
+    // Earlier rules tied a companion only to the film that it named. Its ties by name must not open it at the upgrade.
+    let shut = waiting.iter().find(|(film, row)| Some(*film) == named || !admitted.contains(&row.original));
     Ok(shut.map(|(film, row)| quarantine_refusal(*film, row)))
 }
 

@@ -1,12 +1,16 @@
 //! Which film a companion is tied to, and to which it is not.
 
-use strongroom_custody::{Command, item::Description, keeping::RestrictionKind::SuspectedSecret};
+use strongroom_custody::{Command, command::AddDevice, item::Description, keeping::RestrictionKind::SuspectedSecret};
+use strongroom_profile::equipment::DeviceType;
 
 use super::{
     apply_all_as_station, cluster_with_files, is_readable, mark_as_companion, members, name_only_companion_command,
     remove, restrictions::restrict_as_legal, seal_companion_command, seal_file_command, seal_film_command,
 };
-use crate::{fixture::parse_id, stations};
+use crate::{
+    fixture::{Cluster, parse_id},
+    stations,
+};
 
 /// The bytes of item 2 again, which make no new item.
 fn resend_companion_command(film: u8) -> Command {
@@ -94,6 +98,64 @@ fn a_log_that_comes_back_before_or_after_its_film_gives_it_no_new_term() {
         apply_all_as_station(&mut cluster, files);
         assert!(members(&cluster, 3).contains(&4) && super::may_be_disposed_of(&cluster, 3));
     }
+}
+
+#[test]
+fn a_preview_that_comes_again_is_in_quarantine_only_without_a_film_that_stayed() {
+    for (is_announced, has_film) in [(true, true), (false, true), (false, false)] {
+        let preview = |number| {
+            seal_file_command(number, 2, 4096, |about| {
+                about.file_name = "F1.LRV".to_owned();
+                if is_announced {
+                    mark_as_companion(about, None);
+                }
+            })
+        };
+        let mut cluster = cluster_with_files([preview(2)]);
+        super::dispose(&mut cluster, &[2]);
+        apply_all_as_station(&mut cluster, has_film.then(|| seal_film_command(1, 1)));
+        apply_all_as_station(&mut cluster, [preview(3)]);
+        let again = cluster.item_row(3);
+        assert_eq!([again.quarantined, again.has_returned_after_disposal()], [!has_film; 2], "{is_announced}");
+    }
+}
+
+#[test]
+fn a_preview_that_had_no_tie_gets_no_new_term_when_it_comes_back_with_its_film() {
+    let stray = seal_file_command(2, 2, 4096, |about| mark_as_companion(about, None));
+    let mut cluster = cluster_with_files([seal_film_command(1, 1), stray]);
+    assert_eq!(members(&cluster, 1), [1]);
+    super::dispose(&mut cluster, &[1, 2]);
+    apply_all_as_station(&mut cluster, [seal_film_command(3, 1), seal_companion_command(4, 2, 3)]);
+    assert!(cluster.item_row(4).has_returned_after_disposal() && super::may_be_disposed_of(&cluster, 3));
+}
+
+#[test]
+fn a_preview_waits_with_the_copy_that_it_names_also_after_an_upgrade_has_tied_it_to_an_admitted_one() {
+    let of_new_camera = |number, bytes, name: &'static str| {
+        seal_file_command(number, bytes, 4096, move |about| {
+            (about.device, about.file_name) = (parse_id("D9"), name.to_owned());
+            if name == "F1.LRV" {
+                mark_as_companion(about, Some(1));
+            }
+        })
+    };
+    let mut cluster = super::cluster_at_rules_version_6();
+    apply_all_as_station(&mut cluster, [of_new_camera(1, 1, "F1.MP4")]);
+    let camera = AddDevice {
+        device: parse_id("D9"),
+        unit: parse_id("U1"),
+        device_type: DeviceType::Bwc,
+        brand_model: String::new(),
+        asset: None,
+    };
+    cluster.apply_ok("custodian", camera.into());
+    apply_all_as_station(&mut cluster, [of_new_camera(2, 2, "F1.LRV"), of_new_camera(3, 1, "F1.MP4")]);
+    let readable = |cluster: &Cluster| [1, 2, 3].map(|number| is_readable(cluster, number));
+    assert_eq!(readable(&cluster), [false, false, true]);
+
+    super::upgrade_from_6(&mut cluster);
+    assert_eq!(readable(&cluster), [false, false, true]);
 }
 
 #[test]
