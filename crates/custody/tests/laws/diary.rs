@@ -5,6 +5,7 @@ pub(crate) mod entries;
 pub(crate) mod envelopes;
 pub(crate) mod marks;
 pub(crate) mod readers;
+pub(crate) mod removals;
 pub(crate) mod ties;
 
 use std::{
@@ -16,7 +17,10 @@ use strongroom_custody::{Answer, Command, inspection::InspectionId, item::Descri
 use strongroom_types::{HoldId, PrincipalId, RecordSeq, UnixMillis};
 
 use crate::{
-    diary::{decisions::Decisions, entries::Entries, envelopes::Envelopes, marks::Marks, readers::Readers, ties::Ties},
+    diary::{
+        decisions::Decisions, entries::Entries, envelopes::Envelopes, marks::Marks, readers::Readers,
+        removals::Removals, ties::Ties,
+    },
     footage::{Content, Item, Recording},
     question::Question,
 };
@@ -31,6 +35,7 @@ pub(crate) struct Diary {
     /// The last command that gave a file another member, or another copy of one.
     tied_at: BTreeMap<Content, RecordSeq>,
     pub(crate) envelopes: Envelopes,
+    pub(crate) removals: Removals,
     pub(crate) marks: Marks,
     pub(crate) entries: Entries,
     pub(crate) decisions: Decisions,
@@ -65,6 +70,7 @@ impl Diary {
         self.note_upload(event);
         self.note_hold(event);
         self.envelopes.note_event(event, &self.ties);
+        self.removals.note_event(event);
         self.marks.note_event(event, &self.ties);
         self.decisions.note_event(event);
         self.entries.note_event(event, &mut self.decisions);
@@ -113,6 +119,9 @@ impl Diary {
             event,
             &self.ties,
         );
+        if item == sent {
+            self.removals.note_new_item(item, &description, event);
+        }
         Rc::make_mut(&mut self.ties).note_item_arrival(item, &description, event.now);
         self.sealed.insert(item);
     }

@@ -53,7 +53,8 @@ pub(super) fn check_protections_add_up(change: &Change<'_>, faults: &mut Faults)
 }
 
 /// A part waits in quarantine while one of its stored films does, and it is tied to no admitted copy of that film. So
-/// another copy of a stored film can end the wait, as can a correction that ties such a copy, and that film's erasure.
+/// another copy of a stored film can end the wait, as can that film's erasure, and a correction or a sender that ties such
+/// a copy.
 fn may_end_quarantine(change: &Change<'_>, item: Item) -> bool {
     let is_its_film = |film: Item| {
         item.file.is_companion_or_derived()
@@ -62,7 +63,8 @@ fn may_end_quarantine(change: &Change<'_>, item: Item) -> bool {
     let is_copy = |film: Item| change.before.keys().any(|stored| stored.has_bytes_of(film));
     let is_sent_again = matches!(change.event.answer, Answer::Sealed(sent, ..) if is_its_film(Item::from_id(*sent)) && is_copy(Item::from_id(*sent)));
     let is_stored_twice = |film: Item| change.before.keys().filter(|stored| stored.has_bytes_of(film)).count() > 1;
-    let ties_copy = matches!(change.event.command, Command::CorrectItem(_))
+    let has_come_again = matches!(change.event.answer, Answer::Sealed(sent, ..) if Item::from_id(*sent) == item);
+    let ties_copy = (has_come_again || matches!(change.event.command, Command::CorrectItem(_)))
         && change.before.keys().any(|film| is_its_film(*film) && is_stored_twice(*film));
     change.effect == Effect::Admits || is_sent_again || ties_copy || change.erased_items().any(is_its_film)
 }

@@ -31,6 +31,7 @@ const ENTRY: Clause = Clause { law: LAW, says: "an extension, trigger or binding
 pub(crate) const MARK: Clause = Clause { law: LAW, says: "a restriction or class stands until it is lifted" };
 const ROLE: Clause = Clause { law: LAW, says: "a custodian lifts no secret, and only legal ends a class" };
 const OWN_CASE: Clause = Clause { law: LAW, says: "a refiling leaves a unit the evidence of its own case" };
+const LATE_PART: Clause = Clause { law: LAW, says: "a part that comes after its film's removal is a suspected secret" };
 const NOTHING_LEFT: Clause = Clause { law: LAW, says: "nothing is held or restricted without a standing reason" };
 
 pub(super) fn check_lifting_laws(change: &Change<'_>, faults: &mut Faults) {
@@ -59,11 +60,15 @@ pub(super) fn check_lifting_laws(change: &Change<'_>, faults: &mut Faults) {
         let marked = diary.marks.0.iter().filter(|mark| mark.guard_level() > Guard::None).map(|mark| &mark.on);
         let has_reason = marked
             .chain(&diary.envelopes.arrived)
+            .chain(diary.removals.late_parts.keys())
             .any(|member| diary.ties.possible_members(*member).contains(&item.content_identity()));
         let (guard, holds) = (sight.access.guard, &sight.keeping.holds);
         faults.add_unless(NOTHING_LEFT, holds.iter().all(stands) && (has_reason || guard == Guard::None), || {
             format!("{item:?} has {guard:?} and {holds:?}")
         });
+        let has_just_come_late = diary.removals.late_parts.get(item) == Some(&change.event.seq);
+        faults
+            .add_unless(LATE_PART, !has_just_come_late || guard == Guard::Secret, || format!("{item:?} has {guard:?}"));
     }
 }
 
