@@ -367,7 +367,7 @@ pub(crate) fn recording_quarantine_refusal(
             (false, _) => {}
         }
     }
-    // Earlier rules tied a companion only to the film that it named. Its ties by name must not open it at the upgrade.
+    // Earlier rules gave a companion that named its film no ties by name. Those must not open it at the upgrade.
     let shut = waiting.iter().find(|(film, row)| Some(*film) == named || !admitted.contains(&row.original));
     Ok(shut.map(|(film, row)| quarantine_refusal(*film, row)))
 }

@@ -112,6 +112,7 @@
 //! - A moved camera's companion takes the unit of its film, also if it has no time and its sender names no film.
 //! - A preview that comes again beside a film that never went is no returned footage, whatever its sender calls it.
 //! - Beside a film that came back, a long companion is known by its bytes alone.
+//! - A companion waits in quarantine with the film that it came with, also if it is tied to an admitted copy.
 //! - A removal names no station and no device for the copy of an item that no device recorded.
 //!
 //! Versions 1, 4, 5 and 6 were released, and never change. The newest takes every change until the next release.

@@ -232,7 +232,7 @@ fn link_sibling_companions(rows: &mut dyn Rows, one: ItemId, other: ItemId) -> R
     Ok(is_new)
 }
 
-fn films_and_originals_of(rows: &dyn Rows, id: ItemId) -> Result<BTreeSet<ItemId>, RowError> {
+pub(crate) fn films_and_originals_of(rows: &dyn Rows, id: ItemId) -> Result<BTreeSet<ItemId>, RowError> {
     let Some(counted) = trace::read_item_or_trace(rows, id)? else { return Ok(BTreeSet::new()) };
     Ok(derived::films_or_original_of(rows, id, &counted)?.into_iter().collect())
 }

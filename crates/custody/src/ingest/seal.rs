@@ -63,11 +63,12 @@ pub(super) fn seal_item(
 
     // Footage that was disposed of and comes again keeps its first start, or every upload would renew its retention.
     let now = clock.term_start_with_tick_margin(sealed_at);
-    let returned_footage = if returned::companions::is_named_for_kept_film(&*decision.rows, &description, sealed_at)? {
-        None
-    } else {
-        returned::earlier_retention_start(decision, (&description, &original), now)?
-    };
+    let mut returned_footage = returned::earlier_retention_start(decision, (&description, &original), now)?;
+    if returned_footage.is_some()
+        && returned::companions::is_named_for_kept_film(&*decision.rows, (&description, &original), sealed_at)?
+    {
+        returned_footage = None;
+    }
     let takeover = takeover::authorize_claimed_takeover(&*decision.rows, station, &description)?;
     let returned_companion = returned::companions::earlier_retention_start(decision, (&description, &original), now)?;
     let first_kept = returned_footage.or(returned_companion);

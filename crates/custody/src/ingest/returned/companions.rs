@@ -33,7 +33,7 @@ pub(in crate::ingest) fn earlier_retention_start(
         return Ok(None);
     }
     let with_film = super::companion_retention_start(decision, about, original)?;
-    if with_film.is_some() || now.ms_since(about.recorded_start) < AGE_MS_MIN {
+    if with_film.is_some() {
         return Ok(with_film);
     }
     let films = read_stored_films(&*decision.rows, about)?;
@@ -43,29 +43,37 @@ pub(in crate::ingest) fn earlier_retention_start(
     {
         return Ok(Some(start));
     }
-    if !films.iter().all(ItemRow::is_resealed_after_disposal) {
+    if now.ms_since(about.recorded_start) < AGE_MS_MIN || !films.iter().all(ItemRow::is_resealed_after_disposal) {
         return Ok(None);
     }
     Ok(retention_start_from_seal_record(decision, about, original)?)
 }
 
-/// Whether its name makes it the companion of films that have never been away. Then it is no footage that comes back,
-/// although its sender may not have called it a companion.
+/// Whether only its name makes it a companion, and none of its films has ever been away. Then it is no footage that comes
+/// back. The films of its earlier uploads count too, because a camera uses its names again.
 pub(in crate::ingest) fn is_named_for_kept_film(
     rows: &dyn Rows,
-    about: &Description,
+    (about, original): (&Description, &ReceivedOriginal),
     now: UnixMillis,
 ) -> Result<bool, RowError> {
-    if Ending::from_file_name(&about.file_name) != Ending::Companion {
+    if about.is_companion() || Ending::from_file_name(&about.file_name) != Ending::Companion {
         return Ok(false);
     }
-    let films = ties::find_films_of_new_original(rows, about, now)?;
+    let mut films = ties::find_films_of_new_original(rows, about, now)?;
+    if films.is_empty() {
+        return Ok(false);
+    }
+    for earlier in bytes::items_with_blake3(rows, original.blake3)? {
+        if ITEMS.read(rows, &earlier)?.is_none() {
+            films.extend(ties::films_and_originals_of(rows, earlier)?);
+        }
+    }
     for film in &films {
         if ITEMS.read(rows, film)?.is_none_or(|row| row.is_resealed_after_disposal()) {
             return Ok(false);
         }
     }
-    Ok(!films.is_empty())
+    Ok(true)
 }
 
 /// The removed item that a short companion was. Its bytes alone do not tell, so camera, name and start must agree too.

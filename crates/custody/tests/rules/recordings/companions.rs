@@ -2,6 +2,7 @@
 
 use strongroom_custody::{Command, command::AddDevice, item::Description, keeping::RestrictionKind::SuspectedSecret};
 use strongroom_profile::equipment::DeviceType;
+use strongroom_types::UnixMillis;
 
 use super::{
     apply_all_as_station, cluster_with_files, is_readable, mark_as_companion, members, name_only_companion_command,
@@ -118,6 +119,20 @@ fn a_preview_that_comes_again_is_in_quarantine_only_without_a_film_that_stayed()
         let again = cluster.item_row(3);
         assert_eq!([again.quarantined, again.has_returned_after_disposal()], [!has_film; 2], "{is_announced}");
     }
+}
+
+#[test]
+fn a_preview_that_went_with_its_film_is_in_quarantine_beside_a_new_film_of_that_name() {
+    let preview = |number| seal_file_command(number, 2, 4096, |about| about.file_name = "F1.LRV".to_owned());
+    let mut cluster = cluster_with_files([seal_film_command(1, 1), preview(2)]);
+    super::dispose(&mut cluster, &[1, 2]);
+    let new_film = seal_file_command(3, 3, 1000, |about| about.file_name = "F1.MP4".to_owned());
+    let undated = seal_file_command(4, 2, 4096, |about| {
+        about.file_name = "F1.LRV".to_owned();
+        (about.recorded_start, about.recorded_end) = (UnixMillis(0), UnixMillis(0));
+    });
+    apply_all_as_station(&mut cluster, [new_film, undated]);
+    assert!(members(&cluster, 3).contains(&4) && !is_readable(&cluster, 4));
 }
 
 #[test]
