@@ -1,6 +1,6 @@
 //! Adding never loosens: after a hold, restriction, binding, label or upload, nothing is more readable or erasable.
 
-use strongroom_custody::{Answer, Command};
+use strongroom_custody::{Answer, Command, item::ITEMS};
 
 use crate::{
     footage::Item,
@@ -66,5 +66,13 @@ fn may_end_quarantine(change: &Change<'_>, item: Item) -> bool {
     let has_come_again = matches!(change.event.answer, Answer::Sealed(sent, ..) if Item::from_id(*sent) == item);
     let ties_copy = (has_come_again || matches!(change.event.command, Command::CorrectItem(_)))
         && change.before.keys().any(|film| is_its_film(*film) && is_stored_twice(*film));
-    change.effect == Effect::Admits || is_sent_again || ties_copy || change.erased_items().any(is_its_film)
+    let ends_wait =
+        change.effect == Effect::Admits || is_sent_again || ties_copy || change.erased_items().any(is_its_film);
+    ends_wait && !is_named_film_in_quarantine(change, item)
+}
+
+fn is_named_film_in_quarantine(change: &Change<'_>, item: Item) -> bool {
+    let read = |id| ITEMS.read(&change.world.rows, &id).expect("reads");
+    let named = read(item.id()).and_then(|row| row.description.facts?.companion_of);
+    named.and_then(read).is_some_and(|film| film.quarantined)
 }
