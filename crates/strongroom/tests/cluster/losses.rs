@@ -30,17 +30,29 @@ impl Film {
         Self { item: told["item"].as_str().expect("an id").to_owned(), file, content }
     }
 
+    /// After a restore, a disk's report can put the item in quarantine between any two steps.
+    fn obtain_grant_unless_quarantined(&self, cluster: &Cluster) -> Option<String> {
+        let is_quarantined = || cluster.run_for_json(&["item", "show", &self.item])["quarantined"] == true;
+        let run = |words: &[&str]| {
+            let output = cluster.run(&[words, &["--output", "json"]].concat());
+            if output.status.code() == Some(3) && is_quarantined() {
+                return None;
+            }
+            assert!(output.status.success(), "{words:?}: {output:?}");
+            Some(serde_json::from_slice::<Value>(&output.stdout).expect("JSON"))
+        };
+        let was_quarantined = is_quarantined();
+        let submitted =
+            run(&["--as", "legal", "request", "submit", "--act", "copy", "--reason", "a test", "--item", &self.item])?;
+        assert!(!was_quarantined && submitted["state"] == "pending", "{submitted}");
+        let request = submitted["request"].as_str().expect("a number");
+        run(&["--as", "approver", "request", "approve", request])?;
+        Some(request.to_owned())
+    }
+
     /// Whether three people can copy it out. What comes out is the original.
     pub(crate) fn is_readable(&self, cluster: &Cluster) -> bool {
-        if cluster.run_for_json(&["item", "show", &self.item])["quarantined"] == true {
-            cluster.run_expecting_failure(
-                3,
-                &["request", "submit", "--act", "copy", "--reason", "a test", "--item", &self.item],
-            );
-            return false;
-        }
-        let request = cluster.submit_copy_request(&self.item);
-        cluster.run_expecting_success(&["--as", "approver", "request", "approve", &request]);
+        let Some(request) = self.obtain_grant_unless_quarantined(cluster) else { return false };
         let to = tempfile::tempdir().expect("a folder");
         let ran = cluster.run(&[
             "--as",
