@@ -119,7 +119,12 @@ fn a_file_name_is_not_blamed_where_no_cluster_can_be_asked() {
     let mut command = std::process::Command::new(BINARY);
     let ran = command.args(["--lang", "en", "item", "explain", "clip.mp4"]).env_clear().output().expect("runs");
     let said = String::from_utf8_lossy(&ran.stderr);
-    assert!(ran.status.code() == Some(2) && said.contains("check that the cluster runs"), "{said}");
+    assert!(ran.status.code() == Some(2) && said.contains("no cluster is named"), "{said}");
+
+    let cluster = up();
+    cluster.run_dev_verb_on_nodes("kill", &["n1", "n2", "n3"]);
+    let said = cluster.run_expecting_failure(2, &["item", "explain", "clip.mp4"]);
+    assert!(said.contains("check that the cluster runs"), "{said}");
 }
 
 #[test]
