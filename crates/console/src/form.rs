@@ -3,10 +3,11 @@
 
 use maud::{Html, ToHtml, html};
 
+use crate::markup;
 use crate::page_request::{PageRequest, SentForm};
 use crate::reply::{Page, Reply, Stop};
+use crate::url;
 use crate::words::t;
-use crate::{parts, url};
 
 /// A page that is one form, sent to its own address.
 #[derive(Clone)]
@@ -56,7 +57,7 @@ impl Form {
     /// Adds something to read above the fields: what it is about, and what will follow.
     pub(crate) fn with_introduction(self, about: impl ToHtml) -> Self {
         let about = about.to_html();
-        Self { about: html! { (self.about) @if !parts::is_blank(&about) { div { (about) } } }, ..self }
+        Self { about: html! { (self.about) @if !markup::is_blank(&about) { div { (about) } } }, ..self }
     }
 
     pub(crate) fn with_field(mut self, field: Field) -> Self {

@@ -52,6 +52,7 @@ mod translate;
 
 mod login;
 
+mod markup;
 mod may;
 
 mod parts;

@@ -34,6 +34,7 @@ pub(crate) use offers::{
 pub(crate) use strongroom_i18n::is_hidden_character;
 pub(crate) use table::{Facts, Table, cells};
 
+use crate::markup;
 use crate::page_request::PageRequest;
 use crate::words::{capitalise, t};
 
@@ -206,16 +207,7 @@ pub(crate) fn replace_unseen_characters(page: &Html) -> String {
         is_in_tag = letter == '<' || (is_in_tag && letter != '>');
         if !is_in_tag && is_hidden_character(letter) { char::REPLACEMENT_CHARACTER } else { letter }
     };
-    markup_of(page).chars().map(shown).collect()
-}
-
-/// The text of a piece of HTML, with its tags. maud gives it only in exchange for the piece.
-pub(crate) fn markup_of(piece: &Html) -> String {
-    piece.clone().into_string()
-}
-
-pub(crate) fn is_blank(piece: &Html) -> bool {
-    markup_of(piece).is_empty()
+    markup::text_of(page).chars().map(shown).collect()
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use strongroom_i18n::{Lang, version_1};
 use strongroom_proto::identity::Person;
 use strongroom_types::{Cite, ErrorKind, Message, Reason, Refusal, Role, argument, limits};
 
+use crate::markup;
 use crate::page_request::{PageRequest, SentForm};
 use crate::parts::{self, Facts};
 use crate::reply::{self, Answer, Page, Reply};
@@ -79,7 +80,7 @@ pub(crate) async fn error_reply(v: &PageRequest, error: &ClientError) -> Reply {
             @if change_count > 0 {
                 p.late { (t!(v, "refused-partly-done", change_count)) }
             }
-            @if !parts::is_blank(&remedy) {
+            @if !markup::is_blank(&remedy) {
                 h3 { (v.translate("refused-what-can-be-done")) }
                 p.lines { (remedy) }
             }

@@ -19,6 +19,7 @@ use strongroom_proto::search::SearchItemsRequest;
 use strongroom_types::{DecisionText, IdempotencyKey, ItemId, Message, UnixMillis};
 
 use crate::guard::{self, Site};
+use crate::markup;
 use crate::page_request::PageRequest;
 use crate::reply::{Answer, Page, Stop};
 use crate::words::t;
@@ -50,7 +51,7 @@ impl Signing {
     /// Adds something that helps to decide and is not signed.
     pub(crate) fn with_context(self, about: impl ToHtml) -> Self {
         let about = about.to_html();
-        Self { about: html! { (self.about) @if !parts::is_blank(&about) { div { (about) } } }, ..self }
+        Self { about: html! { (self.about) @if !markup::is_blank(&about) { div { (about) } } }, ..self }
     }
 
     /// Has the page say what this request will open or free.
@@ -130,7 +131,7 @@ impl Signing {
                     @if !items.is_empty() { (cases) (parts::item_cards(v, &items)) }
                 }
                 (effect)
-                @if !parts::is_blank(&self.about) { (parts::section_html(v.translate("sign-for-your-information"), &self.about)) }
+                @if !markup::is_blank(&self.about) { (parts::section_html(v.translate("sign-for-your-information"), &self.about)) }
                 details.box { summary { (v.translate("ui-very-text-key-signs")) } p.small.dim { (v.translate("sign-very-text-help")) } (text) }
             }
             .box.signing {

@@ -5,6 +5,7 @@ use maud::{Html, ToHtml, html};
 
 use strongroom_types::Rule;
 
+use crate::markup;
 use crate::page_request::PageRequest;
 use crate::session::Regulation;
 use crate::words::t;
@@ -82,7 +83,7 @@ pub(crate) fn article_html(v: &PageRequest, rule: &str) -> Html {
 
 /// Whether this is one detail and nothing else. Its head or name is then a detail too.
 pub(super) fn is_only_detail_markup(piece: &Html) -> bool {
-    let markup = super::markup_of(piece);
+    let markup = markup::text_of(piece);
     let Some(inside) = markup.strip_prefix(r#"<span class="detail">"#) else { return false };
     let mut open = 1;
     let mut pieces = inside.split_inclusive("</span>");

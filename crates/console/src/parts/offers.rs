@@ -10,10 +10,11 @@ use maud::{Html, html};
 use strongroom_profile::act::Act;
 use strongroom_types::{Reason, Refusal};
 
+use crate::markup;
 use crate::may::{self, View};
 use crate::offer::{Button, Look, Offer};
 use crate::page_request::PageRequest;
-use crate::parts::{Tone, callout, markup_of, replace_ids_with_names, rule_quote_html, user_text_html};
+use crate::parts::{Tone, callout, replace_ids_with_names, rule_quote_html, user_text_html};
 use crate::reply::Page;
 use crate::routing::RouteMethod;
 use crate::url;
@@ -175,11 +176,11 @@ fn render_or_defer(v: &PageRequest, offer: Offer) -> Html {
 /// What is drawn can hold further offers, such as the other way after a refusal. They take another round.
 async fn resolve_offers(v: &PageRequest, pieces: &mut [&mut Html]) -> Settling {
     let mut settling = Settling::default();
-    while pieces.iter().any(|piece| markup_of(piece).contains(OPENING)) {
+    while pieces.iter().any(|piece| markup::text_of(piece).contains(OPENING)) {
         let offers = v.lock_notes().unsettled.clone();
         settling.fetch_verdicts(v, &offers).await;
         for piece in &mut *pieces {
-            let markup = markup_of(piece);
+            let markup = markup::text_of(piece);
             let mut parts = markup.split(OPENING);
             let mut drawn = parts.next().unwrap_or_default().to_owned();
             for (index, rest) in parts.filter_map(|part| part.split_once(CLOSING)) {
@@ -243,11 +244,9 @@ impl Settling {
                 Some(View::Refused(refusal)) => {
                     let why = cause_and_remedy_html(v, refusal);
                     ways.push(request_view_fallback_button(v, &button.address, refusal));
-                    if !self
-                        .refused
-                        .iter()
-                        .any(|(known, said)| known.words == button.words && markup_of(said) == markup_of(&why))
-                    {
+                    if !self.refused.iter().any(|(known, said)| {
+                        known.words == button.words && markup::text_of(said) == markup::text_of(&why)
+                    }) {
                         self.refused.push((button, why));
                     }
                 }

@@ -5,6 +5,7 @@ use strongroom_i18n::cell::{Cell, Columns, Fields};
 use strongroom_i18n::pages;
 
 use super::detail::is_only_detail_markup;
+use crate::markup;
 use crate::page_request::PageRequest;
 use crate::{parts, time};
 
@@ -78,12 +79,12 @@ impl Table {
     /// The table; without rows the sentence `empty`, which says why and what comes next.
     pub(crate) fn into_html(self, empty: &str) -> Html {
         let has_only_details = |column: &usize| {
-            let mut filled = self.rows.iter().filter_map(|row| row.get(*column)).filter(|cell| !parts::is_blank(cell));
+            let mut filled = self.rows.iter().filter_map(|row| row.get(*column)).filter(|cell| !markup::is_blank(cell));
             filled.next().is_some_and(is_only_detail_markup) && filled.all(is_only_detail_markup)
         };
         let details: Vec<_> = (0..self.heads.len()).filter(has_only_details).collect();
         // A picture has no baseline to share with the other cells.
-        let has_cards = self.rows.iter().flatten().any(|cell| parts::markup_of(cell).contains(r#"<div class="film">"#));
+        let has_cards = self.rows.iter().flatten().any(|cell| markup::text_of(cell).contains(r#"<div class="film">"#));
         let class = |column| {
             if details.contains(&column) { Some("detail") } else { self.numbers.contains(&column).then_some("number") }
         };
@@ -132,7 +133,7 @@ impl Facts {
 
 impl ToHtml for Facts {
     fn append_html_to(&self, output: &mut Output) {
-        let told = self.0.iter().filter(|(_, value)| !["", "<bdi></bdi>"].contains(&parts::markup_of(value).as_str()));
+        let told = self.0.iter().filter(|(_, value)| !["", "<bdi></bdi>"].contains(&markup::text_of(value).as_str()));
         output.push(html! { dl.facts { @for (name, value) in told {
             @let class = is_only_detail_markup(value).then_some("detail");
             dt class=[class] { (name) } dd class=[class] { (value) }

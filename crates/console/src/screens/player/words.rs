@@ -16,6 +16,7 @@ use strongroom_types::DeviceId;
 use super::lines::{lines_with_words, matching_lines_html};
 use super::{media, seat};
 use crate::form::{Field, Form};
+use crate::markup;
 use crate::may::{self, View};
 use crate::page_request::PageRequest;
 use crate::parts::{self, Tone};
@@ -132,7 +133,7 @@ pub(super) async fn search_transcripts(v: &PageRequest) -> Answer {
     }
     Page::new(title).with_html_beside_title(parts::user_text_html(sought)).into_answer(html! {
         (left_out)
-        @if items.is_empty() && parts::is_blank(&left_out) {
+        @if items.is_empty() && markup::is_blank(&left_out) {
             .box { @if next.is_empty() && !v.has_param("page") { (v.translate("player-items-no-transcript")) } @else { (v.translate("player-step-no-transcript")) } }
         }
         @for one in found { (one) }

@@ -10,6 +10,7 @@ use strongroom_types::{RecordSeq, UnixMillis};
 
 use super::columns::Column;
 use super::{Month, new_report_page, tabs_and_filters_html};
+use crate::markup;
 use crate::page_request::PageRequest;
 use crate::parts::sheet::Sheet;
 use crate::parts::{self, Table, filter, matter};
@@ -94,7 +95,7 @@ async fn build_table(v: &PageRequest, figure: Figure, all: &[Counted]) -> Table 
         ]
     };
     let rows: Vec<_> = all.iter().map(row).collect();
-    let is_used = |column: &usize| rows.iter().any(|row| !parts::is_blank(&row[*column].1));
+    let is_used = |column: &usize| rows.iter().any(|row| !markup::is_blank(&row[*column].1));
     let used: Vec<_> = (0..rows.first().map_or(0, |row| row.len())).filter(is_used).collect();
     let heads: Vec<_> = used.iter().map(|column| rows[0][*column].0).collect();
     Table::new(&heads)
