@@ -10,6 +10,8 @@
 //!
 //! Each module uses only those listed before it: the parts that screens share, then the screens, their table, and the server.
 
+mod markup;
+
 mod url;
 
 mod words;
@@ -52,7 +54,6 @@ mod translate;
 
 mod login;
 
-mod markup;
 mod may;
 
 mod parts;
