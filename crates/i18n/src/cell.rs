@@ -7,7 +7,7 @@
 //!
 //! let columns = columns![it: Hold; hold: it.hold_id, authority, placed_at: cell::time(it.placed_at_unix_ms)];
 //! let holds = [Hold { hold_id: "H-1".into(), authority: "法院".into(), ..Hold::default() }];
-//! assert_eq!(Page::render(Lang::En, |page| page.list(&holds, &columns)), "hold  authority\nH-1   法院\n");
+//! assert_eq!(Page::render(Lang::En, |page| page.write_table(&holds, &columns)), "hold  authority\nH-1   法院\n");
 //! ```
 
 use std::path::{Path, PathBuf};

@@ -84,7 +84,7 @@ impl Rule {
     ///
     /// ```
     /// use strongroom_types::Rule;
-    /// assert_eq!(Rule::from_id("G6").unwrap().words().english(), "evidence is kept as long as the case file");
+    /// assert_eq!(Rule::from_id("G6").unwrap().words().render_english(), "evidence is kept as long as the case file");
     /// assert_eq!(Rule::from_id("R-000-21a"), None);
     /// ```
     #[must_use]
