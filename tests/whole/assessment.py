@@ -205,9 +205,12 @@ def key_device(world):
     new = key_of(f"{new_shares} --key {name}")
     require(not files_with(old) | files_with(new), "no file of a voter holds a key", files_with(old) | files_with(new))
 
-    for token in tokens.values():
+    # SoftHSM aborts a process that is reading its folder while two tokens vanish, so they go one by one.
+    places = dict.fromkeys(NODES, "device")
+    for node, token in tokens.items():
         token.pull_out()
-    await_places(*["device-away"] * 3)
+        places[node] = "device-away"
+        await_places(*places.values())
     require(not status()["healthy"] and seal(world), "running voters go on without their devices, and say so")
     restart(*NODES)
     eventually(lambda: str(status().get("concerns")).count("waits for its key device") == 3, "status tells", status)
