@@ -252,6 +252,19 @@ impl Cluster {
         self.run_for_json(&["cluster", "status"])
     }
 
+    /// Has the security office approve a change of voters.
+    ///
+    /// A node that does not answer at that moment gets no vote, and a busy machine can silence one for seconds. So that
+    /// refusal, and no other, is waited out.
+    pub fn approve_voter_change(&self, proposal: &str) {
+        wait_for("an answer of the new voter", || {
+            let output = self.run(&["--as", "security", "cluster", "voter", "approve", proposal]);
+            let said = String::from_utf8_lossy(&output.stderr);
+            assert!(output.status.success() || said.contains("cannot vote yet"), "{}: {said}", output.status);
+            output.status.success()
+        });
+    }
+
     /// Waits until no shard waits for repair.
     pub fn wait_until_repaired(&self) {
         let start = Instant::now();

@@ -372,7 +372,7 @@ impl Stage {
         }
         let proposed = self.cluster.run_for_json(&words);
         let number = proposed["proposal"].as_str().expect("a number").to_owned();
-        self.cluster.run_expecting_success(&["--as", "security", "cluster", "voter", "approve", &number]);
+        self.cluster.approve_voter_change(&number);
         if repair.away == Who::New {
             self.kill_node_in_role(repair.away);
         }

@@ -437,7 +437,7 @@ fn replace_voter_n3_with_new_node(cluster: &Cluster, number: usize) {
         cluster.run_for_json(&[&replace[..], &["--dry-run"]].concat())["possible"] == true
     });
     let proposal = cluster.run_for_json(&replace)["proposal"].as_str().expect("a number").to_owned();
-    cluster.run_expecting_success(&["--as", "security", "cluster", "voter", "approve", &proposal]);
+    cluster.approve_voter_change(&proposal);
     wait_for("the change", || cluster.run_for_json(&["cluster", "voter", "list"])[0]["state"] == "settled");
     wait_for("its vote", || cluster.status()["nodes"][number - 1]["raft_role"] != "learner");
 }

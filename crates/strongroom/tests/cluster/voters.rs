@@ -69,7 +69,7 @@ fn c3_a_voter_is_killed_wiped_and_replaced_and_everything_goes_on() {
     let proposed = cluster.run_for_json(&as_strs(&replace(&[])));
     let number = str_field(&proposed, "proposal").to_owned();
     cluster.run_expecting_failure(3, &["--as", "ops", "cluster", "voter", "approve", &number]);
-    cluster.run_expecting_success(&["--as", "security", "cluster", "voter", "approve", &number]);
+    cluster.approve_voter_change(&number);
     wait_for("the cosignatures of the voters before", || {
         cluster.run_for_json(&["cluster", "voter", "list"])[0]["state"] == "settled"
     });
@@ -224,14 +224,7 @@ fn replace_voter_with_spare(cluster: &Cluster, old: &str) {
         cluster.run_for_json(&[&words[..], &["--dry-run"]].concat())["possible"] == true
     });
     let proposed = cluster.run_for_json(&words);
-    cluster.run_expecting_success(&[
-        "--as",
-        "security",
-        "cluster",
-        "voter",
-        "approve",
-        str_field(&proposed, "proposal"),
-    ]);
+    cluster.approve_voter_change(str_field(&proposed, "proposal"));
 }
 
 fn is_settled(cluster: &Cluster) -> bool {
@@ -264,7 +257,7 @@ fn c3_voters_grow_to_five_over_the_districts_and_shrink_to_three() {
     };
     let settle = |count: &str| {
         let number = str_field(&resize(count, &[]), "proposal").to_owned();
-        cluster.run_expecting_success(&["--as", "security", "cluster", "voter", "approve", &number]);
+        cluster.approve_voter_change(&number);
         wait_for("the new voters", || is_settled(&cluster) && voters(count.parse().expect("a number")));
     };
     // n4 holds no keys of a voter, and there is no fifth node.

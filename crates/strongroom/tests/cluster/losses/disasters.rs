@@ -150,14 +150,7 @@ fn g1_two_districts_are_gone() {
                 ["d1", "d2", "d1", "d2"].iter().for_each(|district| add_node(&cluster, district));
                 at("ops");
                 let proposal = cluster.run_for_json(&["cluster", "voter", "list"])[0]["record"].to_string();
-                cluster.run_expecting_success(&[
-                    "--as",
-                    "security",
-                    "cluster",
-                    "voter",
-                    "approve",
-                    proposal.trim_matches('"'),
-                ]);
+                cluster.approve_voter_change(proposal.trim_matches('"'));
                 wait_for("three voters", || voters(&cluster).len() == 3);
             }
             "3. The legal office" => {
