@@ -258,10 +258,12 @@ def audit_centre(world):
     with centre.running():
         refused = world.run("auditor", f"event syslog {centre.options.split(' --cert')[0]} --cursor cursor --once")
         require(not refused and not (world.folder / "cursor").exists(), "a receiver that hangs up has accepted nothing")
+    with centre.running():
         refused = world.run("legal", f"event syslog {centre.options} --cursor cursor --once")
         require("ROLE_NOT_ALLOWED" in refused.err, "only auditors read every record", refused.err)
+    with centre.running():
         world.must("auditor", f"event syslog {centre.options} --cursor cursor --once")
-        receivers.syslog_by_fingerprint(world, centre)
+    receivers.syslog_by_fingerprint(world, centre)
     receivers.self_signed_webhook(world)
     with forwarding() as forwarder:
         read_back(world, item)

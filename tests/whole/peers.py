@@ -94,7 +94,10 @@ class Centre:
         certify(world, "forwarder")
         self.options = f"--to localhost:{self.port} --ca centre.pem --certificate forwarder.pem --key forwarder.key"
         line = "%syslogfacility% %syslogseverity% %protocol-version% %app-name% %msgid% %msg%"
+        # rsyslog closes each TLS socket twice. If another thread opens the file in between, the file loses its
+        # descriptor, and its lines go to the next connection. With a direct queue, one thread does both.
         (world.folder / "rsyslog.conf").write_text(f"""
+            main_queue(queue.type="Direct")
             global(workDirectory="{world.folder}" defaultNetstreamDriverCAFile="{world.folder}/forwarder.pem"
                    defaultNetstreamDriverCertFile="{world.folder}/centre.pem"
                    defaultNetstreamDriverKeyFile="{world.folder}/centre.key")
@@ -105,6 +108,7 @@ class Centre:
         """)
 
     def running(self):
+        """After a failed handshake rsyslog can break off the next session. So a sender that tries once gets its own."""
         words = ["/usr/sbin/rsyslogd", "-n", "-iNONE", "-f", self.world.folder / "rsyslog.conf"]
         return serving(self.world, "rsyslog", words, lambda: listens(self.port))
 

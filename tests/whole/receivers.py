@@ -39,9 +39,10 @@ def fingerprint(world: World, name: str, algorithm: str) -> str:
 def syslog_by_fingerprint(world: World, centre: peers.Centre) -> None:
     for name in ("forwarder", "centre"):
         pin = f"--fingerprint sha-1:{fingerprint(world, name, 'sha1')}"
-        sent = as_unit(
-            world, "syslog", f"127.0.0.1:{centre.port}", f"{pin} --certificate forwarder.pem --key forwarder.key"
-        )
+        with centre.running():
+            sent = as_unit(
+                world, "syslog", f"127.0.0.1:{centre.port}", f"{pin} --certificate forwarder.pem --key forwarder.key"
+            )
         require(bool(sent) == (name == "centre"), "only the pinned receiver gets the ledger", sent.err)
         require(fingerprint(world, "forwarder", "sha256") in sent.err, "a sender shows its own fingerprint", sent.err)
 
