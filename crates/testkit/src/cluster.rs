@@ -257,12 +257,12 @@ impl Cluster {
     /// A node that does not answer at that moment gets no vote, and a busy machine can silence one for seconds. So that
     /// refusal, and no other, is waited out.
     pub fn approve_voter_change(&self, proposal: &str) {
-        const SILENCES: [&str; 2] = ["cannot vote yet: http2 error", "cannot vote yet: Timeout expired"];
+        const SILENCES: [&str; 3] = ["http2 error", "did not answer within", "Timeout expired"];
         let mut said = String::new();
         let is_approved = wait::poll_until_true_or_timeout(|| {
             let output = self.run(&["--as", "security", "cluster", "voter", "approve", proposal]);
             said = String::from_utf8_lossy(&output.stderr).into_owned();
-            let is_silent = SILENCES.iter().any(|silence| said.contains(silence));
+            let is_silent = said.contains("cannot vote yet") && SILENCES.iter().any(|silence| said.contains(silence));
             assert!(output.status.success() || is_silent, "{}: {said}", output.status);
             output.status.success()
         });
