@@ -77,7 +77,9 @@ async fn a_dead_disk_keeps_neither_its_node_nor_the_other_disk_from_serving() {
         cluster.wait_until_serving(node).await;
     }
     wait_until_all_healthy(&mut cluster).await;
-    ingest_small_original(&mut cluster, 0, "before", &pseudorandom_bytes(5000)).await.expect("ingested");
+    // A smaller chunk is kept as two full copies, which can both be on the other nodes.
+    let length = limits::WHOLE_CHUNK_BYTES_MAX + 1;
+    ingest_small_original(&mut cluster, 0, "before", &pseudorandom_bytes(length)).await.expect("ingested");
 
     // As a disk looks that is not mounted any more.
     cluster.stop_node(0).await;
@@ -88,7 +90,7 @@ async fn a_dead_disk_keeps_neither_its_node_nor_the_other_disk_from_serving() {
     cluster.wait_until_serving(0).await;
     let [dead, other] = wait_for_first_node_disk_states(&mut cluster, ["failed", "in-service"]).await;
     assert!(dead.why.contains("disk0") && other.why.is_empty(), "{dead:?}, {other:?}");
-    ingest_small_original(&mut cluster, 0, "meanwhile", &pseudorandom_bytes(5000)).await.expect("ingested");
+    ingest_small_original(&mut cluster, 0, "meanwhile", &pseudorandom_bytes(length + 1)).await.expect("ingested");
     let deadline = tokio::time::Instant::now() + TIMEOUT;
     while wait_for_first_node_disk_states(&mut cluster, ["failed", "in-service"]).await[1].shards == other.shards {
         assert!(tokio::time::Instant::now() < deadline, "the other disk of the node gets no shards");
