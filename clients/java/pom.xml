@@ -5,7 +5,7 @@
 
   <groupId>strongroom</groupId>
   <artifactId>strongroom-client</artifactId>
-  <version>0.4.0</version>
+  <version>0.5.0</version>
   <description>A client of Strongroom, for docks and case systems.</description>
 
   <properties>
