@@ -45,7 +45,7 @@ DURATIONS = $(wildcard $(patsubst %,target/nextest/%/junit.xml,$(or $(OF),test t
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: help demo dev test test-rest test-all test-slow check gate soak slowest long bare only crate console pictures whole lives laws flips faults crashes disasters upgrade answers build wheel deb dist bundle portable mixed browser java8 ffmpegs installed machines station whisper ceph bench lines \
+.PHONY: help demo dev test-build test test-rest test-all test-slow check gate soak slowest long bare only crate console pictures whole lives laws flips faults crashes disasters upgrade answers build wheel deb dist bundle portable mixed browser java8 ffmpegs installed machines station whisper ceph bench lines \
 	regenerate verify lint doc tidy fmt fix bootstrap root
 
 help: ## this menu
@@ -60,6 +60,10 @@ demo: dev ## the whole story on this machine, told as it goes
 dev: ## the binary for work, in target/debug/strongroom
 	@scripts/bootstrap.sh --demo
 	cargo build $(ALL) --bin strongroom --examples
+
+test-build: ## compiles the tests, and runs none
+	@scripts/bootstrap.sh --quick
+	$(NEXTEST) --no-run
 
 test: ## the tests that run in process, and one through the binary for each promise of the README
 	@scripts/bootstrap.sh --quick
