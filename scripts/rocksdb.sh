@@ -68,14 +68,26 @@ compile() {
     rm -r "$work"
 }
 
+# Conda-forge's shared library exports all of its C++, and resolving those names takes a sixth of a short command's time.
+# So its static library is linked into one that exports only the C functions.
+link_c_library() {
+    local lib=$conda_folder/env/lib
+    echo '{ global: rocksdb_*; local: *; };' >"$conda_folder/exports"
+    cc -shared -o "$1" -Wl,--gc-sections,--as-needed,--no-undefined -Xlinker "--version-script=$conda_folder/exports" \
+        -Wl,--whole-archive "$lib/librocksdb.a" -Wl,--no-whole-archive \
+        -L"$lib" -Xlinker "-rpath=$lib" -lgflags -lsnappy -l:libz.so.1 -llz4 -lzstd -lstdc++ -lm
+}
+
 # Programs are linked against a stub with RocksDB's C functions, whose soname is the full path of the real library. So
-# they find that library, and it finds its own libstdc++, without an rpath or a variable.
+# they find that library, and it finds its own libstdc++, without an rpath or a variable of theirs.
 install_from_conda() {
-    local real=$conda_folder/env/lib/librocksdb.so.$version
-    scripts/conda.sh "$conda_folder/env" "rocksdb=$version=*_default" &&
-        nm --dynamic --defined-only "$real" | awk '$3 ~ /^rocksdb_/ { print "void " $3 "(void) {}" }' |
+    local real=$conda_folder/librocksdb-c.so
+    { [ -e "$conda_folder/librocksdb.so" ] || scripts/conda.sh "$conda_folder/env" "rocksdb=$version=*_default"; } &&
+        link_c_library "$real.part" &&
+        nm --dynamic --defined-only "$real.part" | awk '$3 ~ /^rocksdb_/ { print "void " $3 "(void) {}" }' |
         cc -shared -x c - -Xlinker "-soname=$real" -o "$conda_folder/stub" &&
-        mv "$conda_folder/stub" "$conda_folder/librocksdb.so"
+        mv "$conda_folder/stub" "$conda_folder/librocksdb.so" &&
+        mv "$real.part" "$real"
 }
 
 # Two builds may start at once: the second waits for the first.
@@ -95,7 +107,7 @@ case "${1:-}" in
     source) from_source ;;
     dev)
         lock "$conda_folder"
-        if [ -e "$conda_folder/librocksdb.so" ] || install_from_conda; then
+        if [ -e "$conda_folder/librocksdb-c.so" ] || install_from_conda; then
             echo "$conda_folder"
         else
             from_source
