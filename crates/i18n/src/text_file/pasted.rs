@@ -13,6 +13,10 @@ const ENCLOSURES: [(&str, &str); 5] = [("\"\"\"", "\"\"\""), ("'''", "'''"), ("\
 
 /// The text with plain spaces. A look-alike sign is refused, because nobody can tell where a value in curly quotes ends.
 pub(super) fn normalise_toml(text: &str) -> Result<String, Message> {
+    // No odd space and no look-alike is ASCII, and every command reads such a file.
+    if text.is_ascii() {
+        return Ok(text.to_owned());
+    }
     let mut plain = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(next) = rest.chars().next() {
