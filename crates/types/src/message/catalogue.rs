@@ -3,12 +3,13 @@
 use std::{
     borrow::Cow,
     cell::Cell,
-    collections::BTreeSet,
+    collections::{BTreeSet, HashMap},
+    iter,
     sync::{LazyLock, OnceLock},
 };
 
 use fluent_bundle::{FluentArgs, FluentResource, FluentValue, concurrent::FluentBundle};
-use fluent_syntax::ast::{Expression, InlineExpression, PatternElement};
+use fluent_syntax::ast::{self, Expression, InlineExpression, PatternElement};
 
 use super::{Joint, Message, Phrase, version_1};
 use crate::{Role, UnixMillis, unicode};
@@ -37,48 +38,76 @@ pub fn read_locale_file(name: &str) -> Cow<'static, str> {
 /// Fluent holds numbers as `f64`, which is exact up to this.
 const EXACT_MAX: u64 = 1 << 53;
 
-/// The sentences of one language.
-pub struct Catalogue(FluentBundle<FluentResource>);
+/// The sentences of one language. A command says a few of thousands, so each entry is parsed when it is first needed.
+/// An entry therefore cannot refer to another.
+pub struct Catalogue {
+    /// Holds no entries, only the rules of the language.
+    formatter: FluentBundle<FluentResource>,
+    entries: HashMap<Box<str>, Entry>,
+    marks: Marks,
+}
+
+struct Entry {
+    source: Box<str>,
+    parsed: OnceLock<Box<FluentResource>>,
+}
+
+/// Which of the parts `<cli>…</cli>` and `<web>…</web>` a catalogue has.
+#[derive(Clone, Copy)]
+struct Marks {
+    shown: &'static str,
+    hidden: &'static str,
+}
+
+const FOR_CLI: Marks = Marks { shown: "cli", hidden: "web" };
+const FOR_WEB: Marks = Marks { shown: "web", hidden: "cli" };
 
 impl Catalogue {
     /// Reads Fluent sources for terminals, logs and JSON: with the parts `<cli>…</cli>`, and without `<web>…</web>`.
     ///
     /// # Panics
-    /// If a source has a syntax error, or defines an id again.
+    /// If a source defines an id again.
     #[must_use]
     pub fn new(language: &str, sources: &[&str]) -> Self {
-        Self::from_fluent_sources(
-            language,
-            sources.iter().map(|source| resolve_cli_and_web_marks(source, "cli", "web")),
-        )
+        Self::from_fluent_sources(language, sources, FOR_CLI)
     }
 
     /// Like [`Self::new`], for the console: with the parts `<web>…</web>`, and without `<cli>…</cli>`.
     #[must_use]
     pub fn for_web_console(language: &str, sources: &[&str]) -> Self {
-        Self::from_fluent_sources(
-            language,
-            sources.iter().map(|source| resolve_cli_and_web_marks(source, "web", "cli")),
-        )
+        Self::from_fluent_sources(language, sources, FOR_WEB)
     }
 
-    fn from_fluent_sources(language: &str, sources: impl Iterator<Item = String>) -> Self {
-        let mut bundle = FluentBundle::new_concurrent(vec![language.parse().expect("a language tag")]);
+    fn from_fluent_sources(language: &str, sources: &[&str], marks: Marks) -> Self {
+        let mut formatter = FluentBundle::new_concurrent(vec![language.parse().expect("a language tag")]);
         // Terminals print the isolation marks as boxes, and both languages run left to right.
-        bundle.set_use_isolating(false);
+        formatter.set_use_isolating(false);
+        let sources: Vec<_> = sources.iter().flat_map(|source| split_into_entries(source)).collect();
+        let mut entries = HashMap::with_capacity(sources.len());
         for source in sources {
-            let resource = FluentResource::try_new(source).map_err(|(_, errors)| errors);
-            bundle.add_resource(resource.expect("a catalogue is Fluent")).expect("a catalogue has each id once");
+            let (id, _) = source.split_once('=').expect("an entry begins with its id");
+            let entry = Entry { source: source.into(), parsed: OnceLock::new() };
+            assert!(entries.insert(id.trim_ascii_end().into(), entry).is_none(), "a catalogue has {id} twice");
         }
-        Self(bundle)
+        Self { formatter, entries, marks }
+    }
+
+    fn message(&self, id: &str) -> Option<&ast::Message<&str>> {
+        let entry = self.entries.get(id)?;
+        let parsed = entry.parsed.get_or_init(|| Box::new(parse_with_marks(&entry.source, self.marks)));
+        let Some(ast::Entry::Message(message)) = parsed.get_entry(0) else { return None };
+        Some(message)
     }
 
     /// The text of an entry without arguments, or of one of its attributes.
     #[must_use]
     pub fn entry_text(&self, id: &str, attribute: Option<&str>) -> Option<Cow<'_, str>> {
-        let entry = self.0.get_message(id)?;
-        let pattern = attribute.map_or_else(|| entry.value(), |name| Some(entry.get_attribute(name)?.value()))?;
-        Some(self.0.format_pattern(pattern, None, &mut Vec::new()))
+        let message = self.message(id)?;
+        let pattern = match attribute {
+            Some(name) => &message.attributes.iter().find(|attribute| attribute.id.name == name)?.value,
+            None => message.value.as_ref()?,
+        };
+        Some(self.formatter.format_pattern(pattern, None, &mut Vec::new()))
     }
 
     /// Like [`Self::entry_text`], of a text on one line.
@@ -93,7 +122,7 @@ impl Catalogue {
     /// The names of the arguments that the sentence of an entry inserts.
     #[must_use]
     pub fn argument_names(&self, id: &str) -> Option<BTreeSet<&str>> {
-        let elements = self.0.get_message(id)?.value()?.elements.iter();
+        let elements = self.message(id)?.value.as_ref()?.elements.iter();
         let names = elements.filter_map(|element| match element {
             PatternElement::Placeable {
                 expression: Expression::Inline(InlineExpression::VariableReference { id }),
@@ -105,21 +134,34 @@ impl Catalogue {
 
     /// None if the id is unknown, or if the sentence needs an argument that the phrase lacks.
     fn render_phrase(&self, phrase: &Phrase, text_of: impl Fn(&Message) -> String) -> Option<String> {
-        let pattern = self.0.get_message(&phrase.id)?.value()?;
+        let pattern = self.message(&phrase.id)?.value.as_ref()?;
         let value = |argument: &Message| match argument {
             Message::Number(number) if number.unsigned_abs() < EXACT_MAX => FluentValue::from(*number),
             other => text_of(other).into(),
         };
         let arguments: FluentArgs<'_> = phrase.arguments.iter().map(|(name, it)| (name.as_ref(), value(it))).collect();
         let mut errors = Vec::new();
-        let sentence = self.0.format_pattern(pattern, Some(&arguments), &mut errors).into_owned();
+        let sentence = self.formatter.format_pattern(pattern, Some(&arguments), &mut errors).into_owned();
         errors.is_empty().then_some(sentence)
     }
 }
 
+/// In Fluent, only the first line of a message begins with a letter.
+fn split_into_entries(source: &str) -> Vec<&str> {
+    let lines = iter::once(0).chain(source.match_indices('\n').map(|(at, _)| at + 1));
+    let starts = lines.filter(|at| source.as_bytes().get(*at).is_some_and(u8::is_ascii_alphabetic));
+    let bounds: Vec<_> = starts.chain([source.len()]).collect();
+    bounds.array_windows().map(|&[start, end]| &source[start..end]).collect()
+}
+
+fn parse_with_marks(source: &str, marks: Marks) -> FluentResource {
+    let resource = FluentResource::try_new(resolve_cli_and_web_marks(source, marks));
+    resource.map_err(|(_, errors)| errors).expect("a catalogue is Fluent")
+}
+
 /// A source without its marks and without the `hidden` parts. Marks are resolved here and never in a rendered sentence,
 /// where an argument could hold one.
-fn resolve_cli_and_web_marks(source: &str, shown: &str, hidden: &str) -> String {
+fn resolve_cli_and_web_marks(source: &str, Marks { shown, hidden }: Marks) -> String {
     let source = source.replace(&format!("<{shown}>"), "").replace(&format!("</{shown}>"), "");
     let opening = format!("<{hidden}>");
     let closing = format!("</{hidden}>");
@@ -222,5 +264,28 @@ impl Message {
         self.self_and_nested_parts()
             .into_iter()
             .all(|part| if let Self::Phrase(phrase) = part { is_known(phrase) } else { true })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_entry_is_the_same_alone_as_in_its_whole_file() {
+        for file in ["en.ftl", "zh.ftl", "console/en.ftl", "console/zh.ftl"] {
+            let source = read_locale_file(file);
+            for marks in [FOR_CLI, FOR_WEB] {
+                let catalogue = Catalogue::from_fluent_sources("en", &[&source], marks);
+                let whole = parse_with_marks(&source, marks);
+                assert_eq!(catalogue.entries.len(), whole.entries().count(), "{file}");
+                for entry in whole.entries() {
+                    let ast::Entry::Message(message) = entry else { panic!("{file}: {entry:?} is no message") };
+                    assert_eq!(catalogue.message(message.id.name), Some(message), "{file}");
+                    let tree = format!("{message:?}");
+                    assert!(!tree.contains("MessageReference"), "{file}: {} refers to another entry", message.id.name);
+                }
+            }
+        }
     }
 }
