@@ -15,74 +15,33 @@ mod recovery;
 mod station;
 mod witness;
 
-use clap::Subcommand;
-use strongroom_client::Failure;
+use std::convert::identity;
+
+use strongroom_terminal::nouns;
 use strongroom_terminal::runtime::{block_on_multi_thread, block_on_single_thread};
-use strongroom_terminal::session::Globals;
 
-/// Commands that make clusters, nodes and keys; help lists them first.
-#[derive(Debug, Subcommand)]
-#[allow(private_interfaces, reason = "callers only parse it and run it")]
-pub enum SetupCommand {
-    Demo(demo::Demo),
-    #[command(subcommand)]
-    Dev(dev::Dev),
-    #[command(subcommand)]
-    Node(node::Node),
-    #[command(subcommand)]
-    Console(console::Console),
-    #[command(subcommand)]
-    Station(station::Station),
-    #[command(subcommand)]
-    Pki(pki::Pki),
-    #[command(subcommand)]
-    Recovery(recovery::Recovery),
-    #[command(subcommand)]
-    Identity(identity::Identity),
-}
-
-impl SetupCommand {
-    /// Runs the command.
-    pub fn run(self, globals: &Globals) -> Result<(), Failure> {
-        match self {
-            Self::Demo(command) => block_on_multi_thread(command.run(globals)),
-            Self::Dev(command) => block_on_single_thread(command.run(globals)),
-            Self::Node(command) => command.run(globals),
-            Self::Console(command) => block_on_multi_thread(command.run(globals)),
-            Self::Station(command) => command.run(globals),
-            Self::Pki(command) => command.run(globals),
-            Self::Recovery(command) => command.run(globals),
-            Self::Identity(command) => command.run(globals),
-        }
+nouns! {
+    /// Commands that make clusters, nodes and keys; help lists them first.
+    pub enum SetupCommand {
+        Demo(demo::Demo) => block_on_multi_thread;
+        Dev(dev::Dev) subcommand => block_on_single_thread;
+        Node(node::Node) subcommand => identity;
+        Console(console::Console) subcommand => block_on_multi_thread;
+        Station(station::Station) subcommand => identity;
+        Pki(pki::Pki) subcommand => identity;
+        Recovery(recovery::Recovery) subcommand => identity;
+        Identity(identity::Identity) subcommand => identity;
     }
 }
 
-/// Commands that look after a cluster; help lists them last.
-#[derive(Debug, Subcommand)]
-#[allow(private_interfaces, reason = "callers only parse it and run it")]
-pub enum MaintenanceCommand {
-    #[command(subcommand)]
-    Cluster(cluster::Cluster),
-    #[command(subcommand)]
-    Backup(backup::Backup),
-    #[command(subcommand)]
-    Archive(archive::Archive),
-    #[command(subcommand)]
-    Witness(witness::Witness),
-    Doctor(doctor::Doctor),
-    Fsck(fsck::Fsck),
-}
-
-impl MaintenanceCommand {
-    /// Runs the command.
-    pub fn run(self, globals: &Globals) -> Result<(), Failure> {
-        match self {
-            Self::Cluster(command) => block_on_single_thread(command.run(globals)),
-            Self::Backup(command) => block_on_multi_thread(command.run(globals)),
-            Self::Archive(command) => block_on_multi_thread(command.run(globals)),
-            Self::Witness(command) => block_on_single_thread(command.run(globals)),
-            Self::Doctor(command) => block_on_single_thread(command.run(globals)),
-            Self::Fsck(command) => command.run(globals),
-        }
+nouns! {
+    /// Commands that look after a cluster; help lists them last.
+    pub enum MaintenanceCommand {
+        Cluster(cluster::Cluster) subcommand => block_on_single_thread;
+        Backup(backup::Backup) subcommand => block_on_multi_thread;
+        Archive(archive::Archive) subcommand => block_on_multi_thread;
+        Witness(witness::Witness) subcommand => block_on_single_thread;
+        Doctor(doctor::Doctor) => block_on_single_thread;
+        Fsck(fsck::Fsck) => identity;
     }
 }

@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::sync::atomic::Ordering;
 
 use clap::error::ErrorKind;
-use clap::{CommandFactory as _, Parser, Subcommand};
+use clap::{Args as _, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use strongroom_client::Failure;
 use strongroom_i18n::Lang;
 use strongroom_node::version;
@@ -52,7 +52,7 @@ pub(crate) fn parse(mut words: Vec<OsString>) -> Arguments {
     let lang = Lang::from_command_line(&words, |name| std::env::var(name).ok());
     // Each time one more word gives way to its code, or to the number of the item that it names.
     let error = loop {
-        let error = match Arguments::try_parse_from(&words) {
+        let error = match try_parse(&words) {
             Ok(arguments) => return arguments,
             Err(error) => error,
         };
@@ -68,9 +68,12 @@ pub(crate) fn parse(mut words: Vec<OsString>) -> Arguments {
             }
         }
     };
-    // Loading all help takes longer than most commands do, so it waits until there is help or a mistake to show.
-    let error =
-        lang::with_localized_help(Arguments::command(), lang).try_get_matches_from(&words).err().unwrap_or(error);
+    if error.kind() == ErrorKind::DisplayVersion {
+        error.exit();
+    }
+    // Loading help takes longer than most commands do, so it waits until there is help or a mistake to show.
+    let described = lang::with_localized_help(define_program_for(&words), lang);
+    let error = described.try_get_matches_from(&words).err().unwrap_or(error);
     let is_help = matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion | HELP_UNASKED);
     if lang == Lang::En || is_help {
         error.exit();
@@ -79,6 +82,24 @@ pub(crate) fn parse(mut words: Vec<OsString>) -> Arguments {
     let _ =
         std::io::stderr().lock().write_all(strongroom_i18n::escape_for_terminal(&lang::usage_told(&error)).as_bytes());
     std::process::exit(error.exit_code())
+}
+
+fn try_parse(words: &[OsString]) -> Result<Arguments, clap::Error> {
+    let mut program = define_program_for(words);
+    let mut matches = program.try_get_matches_from_mut(words)?;
+    Arguments::from_arg_matches_mut(&mut matches).map_err(|error| error.format(&mut program))
+}
+
+/// The program with only the noun that these words name, or with all where they name none.
+fn define_program_for(words: &[OsString]) -> clap::Command {
+    let bare = Globals::augment_args(clap::Command::new("strongroom"));
+    let bare = bare.version(version::version_text()).propagate_version(true);
+    let matches = bare.clone().allow_external_subcommands(true).try_get_matches_from(words).unwrap_or_default();
+    let noun = matches.subcommand_name().unwrap_or_default();
+    let program = strongroom_admin::SetupCommand::define_noun(bare, noun);
+    let program = strongroom_cli::Command::define_noun(program, noun);
+    let program = strongroom_admin::MaintenanceCommand::define_noun(program, noun);
+    if program.has_subcommands() { program.subcommand_required(true) } else { Arguments::command() }
 }
 
 /// The command line with the registered spelling of the name that it failed for. None where running it again could repeat a
@@ -118,13 +139,47 @@ const HELP_UNASKED: ErrorKind = ErrorKind::DisplayHelpOnMissingArgumentOrSubcomm
 mod tests {
     use super::*;
 
+    fn split_words(line: &str) -> Vec<OsString> {
+        line.split_whitespace().map(OsString::from).collect()
+    }
+
     fn parse_command_line(line: &str) -> Result<Arguments, clap::Error> {
-        Arguments::try_parse_from(line.split_whitespace())
+        try_parse(&split_words(line))
     }
 
     #[test]
     fn the_command_line_is_consistent() {
         Arguments::command().debug_assert();
+    }
+
+    #[test]
+    fn a_noun_is_defined_alone_and_answers_as_it_does_among_all() {
+        let all = Arguments::command();
+        let nouns: Vec<_> = all.get_subcommands().filter(|noun| !noun.is_hide_set()).map(|it| it.get_name()).collect();
+        for lang in [Lang::En, Lang::Zh] {
+            let mut whole = lang::with_localized_help(all.clone(), lang);
+            for noun in &nouns {
+                let program = define_program_for(&split_words(&format!("strongroom --as item {noun} case")));
+                assert_eq!(program.get_subcommands().map(clap::Command::get_name).collect::<Vec<_>>(), [*noun]);
+                let mut alone = lang::with_localized_help(program, lang);
+                for rest in ["", "-h", "--help", "--version", "--outpt", "--output xml", "lst", "list -h", "help list"]
+                {
+                    let words = split_words(&format!("strongroom {noun} {rest}"));
+                    let answer = |program: &mut clap::Command| {
+                        program.try_get_matches_from_mut(&words).err().map(|error| error.to_string())
+                    };
+                    assert_eq!(answer(&mut alone), answer(&mut whole), "{words:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn words_without_a_noun_get_the_whole_program() {
+        let all = Arguments::command().get_subcommands().count();
+        for line in ["strongroom", "strongroom --help item", "strongroom help item", "strongroom itme list"] {
+            assert_eq!(define_program_for(&split_words(line)).get_subcommands().count(), all, "{line}");
+        }
     }
 
     #[test]

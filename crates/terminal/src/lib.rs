@@ -3,6 +3,7 @@
 
 pub mod clock;
 pub mod lookup;
+mod nouns;
 pub mod output;
 pub mod parse;
 pub mod passphrase;
