@@ -236,7 +236,7 @@ ingest() {
     upload "$1"
 }
 
-upload() { at station strongroom ingest "$1.mp4" --device D1 --unit U1 --patience 2m || fail "$1 was not taken"; }
+upload() { at station strongroom ingest "$1.mp4" --device D1 --unit U1 --timeout 2m || fail "$1 was not taken"; }
 
 # Three people get films of the station out, and they are what the station has.
 copy_out() {

@@ -291,7 +291,7 @@ impl Town {
             }
             Work::Rebalance(_) => {
                 self.restart_with_disk_capacity(subject, Some(8 * self.disks.bytes_on_node(subject).max(128 << 10)));
-                self.retry_cluster_command(&["spread", "start"]);
+                self.retry_cluster_command(&["rebalance", "start"]);
             }
         }
     }
@@ -302,7 +302,9 @@ impl Town {
             Work::Drain(_) => self.retry_cluster_command(&["undrain", subject]),
             Work::Rebuild(_) => self.start_node(subject),
             // Refused where it has ended by itself.
-            Work::Rebalance(_) => drop(self.try_run_for_json(&[&["cluster", "spread", "end"], &REASON[..]].concat())),
+            Work::Rebalance(_) => {
+                drop(self.try_run_for_json(&[&["cluster", "rebalance", "end"], &REASON[..]].concat()))
+            }
         }
     }
 

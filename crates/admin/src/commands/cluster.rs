@@ -102,7 +102,6 @@ pub(crate) enum Cluster {
     TimeAuthority(outsiders::TimeAuthority),
     #[command(subcommand)]
     Restore(restore::Restore),
-    #[command(alias = "strays")]
     Orphans {
         #[command(subcommand)]
         step: Option<orphans::Orphans>,

@@ -1,7 +1,6 @@
 //! Activities and their registers. The rules are in `custody::field::activity` and `custody::field::interruption`, and
 //! an activity's report is in `custody::field::report`.
 
-mod renamed;
 mod shown;
 
 use strongroom_custody::{
@@ -39,7 +38,7 @@ const REPORT_ROWS: usize = 6;
 service! { activity_service_server::ActivityService, caller, asked;
     open_activity(OpenActivityRequest) records Box::new(parse_open_command(asked)?);
     add_phase(AddPhaseRequest) records parse_phase_command(asked)?;
-    set_moment(SetMomentRequest) records renamed::translate_legacy_delay_code(&caller, parse_moment_command(asked)?).await?;
+    set_moment(SetMomentRequest) records parse_moment_command(asked)?;
     correct_activity(CorrectActivityRequest) records parse_correction_command(asked)?;
     attach_item(AttachItemRequest) records AttachItem {
         activity: parse_activity_id(&asked.activity_id)?,

@@ -198,7 +198,7 @@ pub(crate) fn play_steps(machines: &Machines<'_>, steps: impl IntoIterator<Item 
             }
             "6. On a machine that comes back later" => {}
             "6. Two operators or security officers" => {
-                let strays = || machines.cluster.run_for_json(&["cluster", "strays"]);
+                let strays = || machines.cluster.run_for_json(&["cluster", "orphans"]);
                 wait_for("a search of all disks", || strays()["waiting_nodes"] == json!([]));
                 for person in ["ops", "security"] {
                     assert_ne!(strays()["slots"], json!([]), "before {person} has signed");
@@ -404,16 +404,18 @@ fn c3_all_metadata_is_gone_and_a_backup_brings_it_back() {
     let kept = files.find(|file| file.extension().is_some_and(|ending| ending == "lost")).expect("the old receipt");
     assert_eq!(fs::read(kept).expect("reads"), old);
     assert_eq!(cluster.ingest(&before.0)["item"], item);
-    assert_eq!(cluster.run_for_json(&["cluster", "strays"])["items"], json!([later["item"]]));
+    assert_eq!(cluster.run_for_json(&["cluster", "orphans"])["items"], json!([later["item"]]));
     let stray_shards = || nodes_holding_shards(&cluster, later["item"].as_str().expect("an id")).len();
-    cluster
-        .run_expecting_failure(3, &["--as", "legal", "cluster", "strays", "dispose", "--reason", "disposal is frozen"]);
+    cluster.run_expecting_failure(
+        3,
+        &["--as", "legal", "cluster", "orphans", "dispose", "--reason", "disposal is frozen"],
+    );
     for person in ["legal", "head"] {
         cluster.run_expecting_success(&["--as", person, "disposal", "resume", "--reason", "no hold is missing"]);
     }
     for person in ["legal", "head"] {
         assert_eq!(stray_shards(), 8);
-        cluster.run_expecting_success(&["--as", person, "cluster", "strays", "dispose", "--reason", "sent again"]);
+        cluster.run_expecting_success(&["--as", person, "cluster", "orphans", "dispose", "--reason", "sent again"]);
     }
     wait_for("their erasure", || stray_shards() == 0);
     cluster.wait_until_repaired();
@@ -464,7 +466,7 @@ fn c3_a_backup_from_before_the_present_voters_is_restored_only_where_somebody_sa
     assert!(cluster.status()["concerns"].to_string().contains("backup"));
     assert!(cluster.status()["concerns"].to_string().contains("only one node votes"));
     wait_for("a search of the disks that are there", || {
-        let strays = cluster.run_for_json(&["cluster", "strays"]);
+        let strays = cluster.run_for_json(&["cluster", "orphans"]);
         strays["waiting_nodes"] == json!([]) && strays["absent_disks"] == json!([swapped])
     });
 }

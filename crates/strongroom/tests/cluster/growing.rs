@@ -80,7 +80,7 @@ fn stored_footage_spreads_over_a_new_node_and_plans_hold_for_the_cluster_that_th
     let plan = ["cluster", "plan", "--drain", "n3", "--to", &file];
     let planned = cluster.run_for_json(&plan);
     assert!(planned["possible"] == true && planned["moving_bytes"].as_u64() > Some(0), "{planned:#}");
-    assert_eq!(cluster.run_for_json(&["cluster", "plan", "--add", "d1=1x1GiB", "--spread"])["possible"], true);
+    assert_eq!(cluster.run_for_json(&["cluster", "plan", "--add", "d1=1x1GiB", "--rebalance"])["possible"], true);
     for (added, is_new) in [("d1=1x1GiB", false), ("dl=1x1GiB", true)] {
         let said = cluster.run_expecting_failure(0, &["cluster", "plan", "--add", added]);
         assert_eq!(said.contains("takes it for a new one"), is_new, "{said}");
@@ -93,20 +93,20 @@ fn stored_footage_spreads_over_a_new_node_and_plans_hold_for_the_cluster_that_th
     let said = cluster.run_expecting_failure(3, &apply);
     assert!(said.contains("has changed since it was planned") && said.contains("n4"), "{said}");
 
-    let planned = cluster.run_for_json(&["cluster", "spread"]);
+    let planned = cluster.run_for_json(&["cluster", "rebalance"]);
     assert!(planned["moving_bytes"].as_u64() > Some(0), "{planned:#}");
     assert!(has_no_moves_pending(&cluster), "nothing moves before somebody says so");
-    cluster.run_expecting_success(&["cluster", "spread", "start", "--reason", "新增节点"]);
-    cluster.run_expecting_success(&["cluster", "spread", "pause", "--for", "1h", "--reason", "a test"]);
+    cluster.run_expecting_success(&["cluster", "rebalance", "start", "--reason", "新增节点"]);
+    cluster.run_expecting_success(&["cluster", "rebalance", "pause", "--for", "1h", "--reason", "a test"]);
     assert_eq!(repair_status(&cluster)["spreading"], "resting");
-    cluster.run_expecting_success(&["cluster", "spread", "start", "--reason", "新增节点"]);
+    cluster.run_expecting_success(&["cluster", "rebalance", "start", "--reason", "新增节点"]);
     wait_for("something on its way to n4", || node_used_bytes(&cluster, "n4") > 0);
     let (leader, _) = cluster.leader_and_others();
     cluster.run_dev_verb_on_nodes("kill", &[&leader]);
     cluster.run_dev_verb_on_nodes("start", &[&leader]);
     wait_for("the end of it", || has_no_moves_pending(&cluster));
     assert!(node_used_bytes(&cluster, "n4") > 20_000_000, "{:#}", cluster.status());
-    cluster.run_expecting_success(&["cluster", "spread", "start", "--reason", "again"]);
+    cluster.run_expecting_success(&["cluster", "rebalance", "start", "--reason", "again"]);
     wait_for("the end of nothing", || has_no_moves_pending(&cluster));
 
     cluster.run_for_json(&plan);

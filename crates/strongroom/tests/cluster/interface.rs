@@ -86,16 +86,3 @@ fn devices_that_are_not_collected_come_in_one_answer_however_many_pages_they_fil
         assert!(matches!(&refused, ClientError::Refused(why) if why.reason == Reason::RoleNotAllowed), "{refused}");
     });
 }
-
-#[test]
-fn the_delay_that_was_called_elsewhere_is_the_profiles_away() {
-    let cluster = start_three_nodes();
-    let open = ["activity", "open", "A-1", "--unit", "U1", "--kind", "x", "--place", "x", "--party", "x"];
-    cluster.run_expecting_success(&[&open[..], &["--officer", "张三:1", "--started", "2026-03-01T09:00:00"]].concat());
-    cluster.run_expecting_success(&["activity", "end", "A-1", "--at", "2026-03-01T10:00:00"]);
-    cluster.run_expecting_failure(2, &["activity", "return", "A-1", "--delay", "abroad"]);
-    cluster.run_expecting_failure(1, &["activity", "return", "A-2", "--delay", "elsewhere"]);
-    cluster.run_expecting_success(&["activity", "return", "A-1", "--delay", "elsewhere"]);
-    let shown = cluster.run_for_json(&["activity", "show", "A-1"]);
-    assert!(shown["moments"].as_array().expect("a list").iter().any(|moment| moment["delay"] == "away"), "{shown:#}");
-}

@@ -40,8 +40,8 @@ fn expect_json_str(value: &Value) -> &str {
 
 /// Rotates to keys whose shares are in the folder `name`, and which one voter is given. Answers the name of the key.
 pub(crate) fn rotate(cluster: &Cluster, name: &str, voter: &str) -> String {
-    let drawn = run_for_json(cluster, &format!("cluster keys draw --to D/{name}"));
-    assert_fails_with(cluster, &format!("cluster keys draw --to D/{name}"), "never overwritten");
+    let drawn = run_for_json(cluster, &format!("cluster keys generate --to D/{name}"));
+    assert_fails_with(cluster, &format!("cluster keys generate --to D/{name}"), "never overwritten");
     let request = fs::read_to_string(cluster.file_path(&format!("nodes/{voter}/node.request"))).expect("reads");
     let machine =
         request.lines().find_map(|line| line.strip_prefix("# fingerprint ")).expect("digits").replace(' ', "");

@@ -33,7 +33,7 @@ use crate::show;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Keys {
-    #[command(name = "generate", alias = "draw")]
+    #[command(name = "generate")]
     Draw {
         #[arg(long, value_name = "DIR")]
         to: PathBuf,

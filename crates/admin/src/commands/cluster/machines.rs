@@ -47,7 +47,6 @@ pub(crate) enum Machine {
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    #[command(alias = "spread")]
     Rebalance {
         #[command(subcommand)]
         step: Option<Rebalance>,

@@ -34,7 +34,7 @@ pub(crate) struct Plan {
     lost: Vec<String>,
     #[arg(long, value_name = "NODE|NODE/DISK|DISTRICT")]
     remove: Vec<String>,
-    #[arg(long = "rebalance", alias = "spread")]
+    #[arg(long = "rebalance")]
     spread: bool,
     #[arg(long, value_name = "FILE")]
     to: Option<PathBuf>,

@@ -38,7 +38,7 @@ pub(crate) struct Ingest {
     pub(super) receipts: Option<PathBuf>,
     #[arg(long)]
     pub(super) reread: bool,
-    #[arg(long = "timeout", alias = "patience", env = "STRONGROOM_PATIENCE")]
+    #[arg(long = "timeout", env = "STRONGROOM_PATIENCE")]
     #[arg(value_name = "LENGTH", value_parser = parse::parse_timeout)]
     pub(super) patience: Option<Duration>,
     #[command(flatten)]
