@@ -141,7 +141,8 @@ impl Leader {
         let folder = cluster.file_path(&format!("nodes/{other}/tls"));
         let own = CertificateFiles::open(&folder.join("peer.pem"), &folder.join("peer.key"))?;
         let authority = TrustedAuthority::from_file(&cluster.file_path("pki/peer-ca.pem"))?;
-        let channels = Channels::new(tls::client_config(own, &authority, TlsTime::system())?, NetTuning::LAN);
+        let tls = tls::client_config(own, &authority, TlsTime::system())?;
+        let channels = Channels::between_nodes(tls, NetTuning::LAN, strongroom_machine::rules::NEWEST);
         let file: toml::Value = toml::from_str(&std::fs::read_to_string(cluster.file_path("dev.toml"))?)?;
         let nodes = file.get("node").and_then(toml::Value::as_array).context("dev.toml lists nodes")?;
         let of_leader = |node: &&toml::Value| node.get("name").and_then(toml::Value::as_str) == Some(&name);

@@ -18,7 +18,7 @@ use tonic::{Code, Status};
 use crate::connector::Connector;
 use crate::pki::peer_dns_name;
 use crate::shard_link::ShardLinks;
-use crate::tuning::{ALPN_PACED, ALPN_SHARDS, NetTuning, tune_endpoint};
+use crate::tuning::{NetTuning, SHARDS_SUFFIX, peer_protocol, tune_endpoint};
 
 /// An address or name that cannot be called.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
@@ -70,7 +70,7 @@ impl Channels {
     #[must_use]
     pub fn new(tls: Arc<ClientConfig>, tuning: NetTuning) -> Self {
         let mut for_shards = ClientConfig::clone(&tls);
-        for_shards.alpn_protocols = vec![ALPN_PACED.to_vec(), ALPN_SHARDS.to_vec()];
+        for_shards.alpn_protocols.iter_mut().for_each(|protocol| protocol.extend(SHARDS_SUFFIX));
         let inner = Inner {
             tls: TlsConnector::from(tls),
             tls_for_shards: TlsConnector::from(Arc::new(for_shards)),
@@ -79,6 +79,14 @@ impl Channels {
             links: Kept::default(),
         };
         Self { inner: Arc::new(inner), moved: Arc::default() }
+    }
+
+    /// Channels to peer ports. A node with another rules version is as unreachable through them as one that is stopped.
+    #[must_use]
+    pub fn between_nodes(tls: Arc<ClientConfig>, tuning: NetTuning, rules_version: u32) -> Self {
+        let mut tls = Arc::unwrap_or_clone(tls);
+        tls.alpn_protocols = vec![peer_protocol(rules_version)];
+        Self::new(Arc::new(tls), tuning)
     }
 
     /// The same, with nodes that are called at these addresses, whatever the cluster says: a majority that moved has to find

@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::{Mutex, PoisonError};
 
+use rustls::AlertDescription;
 use rustls::pki_types::ServerName;
 use tokio::net::TcpStream;
 use tokio::time::Instant;
@@ -10,6 +11,9 @@ use tokio_rustls::{TlsConnector, client::TlsStream};
 
 use crate::socket::Socket;
 use crate::tuning::{NetTuning, SEND_BYTES_MAX, UNACKNOWLEDGED_MAX, tune_socket};
+
+/// The kind of the error when the other end speaks none of the protocols that were offered.
+const OTHER_RULES: io::ErrorKind = io::ErrorKind::Unsupported;
 
 /// A connection that this process has made.
 pub(crate) type PeerStream = TlsStream<Socket>;
@@ -54,7 +58,19 @@ impl Connector {
         let stream = TcpStream::connect(&self.address).await?;
         tune_socket(&stream, UNACKNOWLEDGED_MAX)?;
         let stream = Socket::new(stream);
-        self.tls.connect_with(self.name.clone(), stream, |session| session.set_buffer_limit(Some(SEND_BYTES_MAX))).await
+        let limit = |session: &mut rustls::ClientConnection| session.set_buffer_limit(Some(SEND_BYTES_MAX));
+        self.tls.connect_with(self.name.clone(), stream, limit).await.map_err(|error| self.explain_other_rules(error))
+    }
+
+    /// TLS says only that the two have no protocol in common.
+    fn explain_other_rules(&self, error: io::Error) -> io::Error {
+        let cause = error.get_ref().and_then(|cause| cause.downcast_ref());
+        if cause != Some(&rustls::Error::AlertReceived(AlertDescription::NoApplicationProtocol)) {
+            return error;
+        }
+        let text =
+            format!("{} has other rules, or is another kind of port; all nodes must run one release", self.address);
+        io::Error::new(OTHER_RULES, text)
     }
 
     fn recent_failure(&self) -> Option<io::Error> {
@@ -64,7 +80,14 @@ impl Connector {
     }
 
     fn set_last_failure(&self, error: Option<&io::Error>) {
-        *self.failed.lock().unwrap_or_else(PoisonError::into_inner) =
-            error.map(|error| Failure { at: Instant::now(), kind: error.kind(), text: error.to_string() });
+        let mut failed = self.failed.lock().unwrap_or_else(PoisonError::into_inner);
+        let was_logged = failed.as_ref().is_some_and(|last| last.kind == OTHER_RULES);
+        if let Some(error) = error
+            && error.kind() == OTHER_RULES
+            && !was_logged
+        {
+            tracing::warn!(%error, "a node counts as unreachable");
+        }
+        *failed = error.map(|error| Failure { at: Instant::now(), kind: error.kind(), text: error.to_string() });
     }
 }

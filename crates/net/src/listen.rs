@@ -28,7 +28,7 @@ use tonic::{Extensions, Status, service::Routes};
 use crate::pki::{PkiError, parse_facts, public_key_of_certificate};
 use crate::socket::Socket;
 use crate::tuning::{
-    ALPN_PACED, ALPN_SHARDS, NetTuning, SEND_BYTES_MAX, UNACKNOWLEDGED_BY_CLIENT_MAX, UNACKNOWLEDGED_MAX, tune_server,
+    NetTuning, SEND_BYTES_MAX, SHARDS_SUFFIX, UNACKNOWLEDGED_BY_CLIENT_MAX, UNACKNOWLEDGED_MAX, tune_server,
     tune_socket,
 };
 
@@ -88,6 +88,8 @@ pub enum HandshakeFault {
     WrongAuthority,
     /// Nothing, or not enough, came in time.
     TimedOut,
+    /// The caller offered no protocol of this port. A node with other rules offers none.
+    OtherProtocol,
     /// Too many connections or handshakes already.
     Overloaded,
     /// Anything else: no TLS at all, another version, a broken connection.
@@ -100,6 +102,7 @@ impl std::fmt::Display for HandshakeFault {
             Self::NoCertificate => f.write_str("no certificate was shown"),
             Self::Expired => f.write_str("the certificate is not good at this time"),
             Self::WrongAuthority => f.write_str("the certificate is not of the authority of this port"),
+            Self::OtherProtocol => f.write_str("the caller has another protocol, or is a node with other rules"),
             Self::TimedOut => f.write_str("the handshake took too long"),
             Self::Overloaded => f.write_str("there are too many connections"),
             Self::Other(detail) => f.write_str(detail),
@@ -320,6 +323,7 @@ fn classify_handshake_error(error: &io::Error) -> HandshakeFault {
             | Certificate::InvalidPurpose
             | Certificate::InvalidPurposeContext { .. },
         )) => HandshakeFault::WrongAuthority,
+        Some(rustls::Error::NoApplicationProtocol) => HandshakeFault::OtherProtocol,
         // Somebody else's enum: whatever else it says is shown as it is.
         Some(other) => HandshakeFault::Other(other.to_string()),
         None => HandshakeFault::Other(error.to_string()),
@@ -354,11 +358,7 @@ impl TlsConnection {
     /// Whether it carries shards and no calls: see [`crate::shard_link`].
     #[must_use]
     pub fn carries_shards(&self) -> bool {
-        self.is_paced() || self.stream.get_ref().1.alpn_protocol() == Some(ALPN_SHARDS)
-    }
-
-    pub(crate) fn is_paced(&self) -> bool {
-        self.stream.get_ref().1.alpn_protocol() == Some(ALPN_PACED)
+        self.stream.get_ref().1.alpn_protocol().is_some_and(|protocol| protocol.ends_with(SHARDS_SUFFIX))
     }
 }
 

@@ -9,9 +9,9 @@
 //!
 //! The caller [paces](crate::line) a payload in either direction with counts: a number of bytes and the sender's stamp, both
 //! u32 BE. The called node counts what it has received of a call's payload. Of an answer's payload it sends only the pieces
-//! that the caller's counts ask for, each behind a count. Nodes before 0.3.0 know only `ALPN_SHARDS`, which has no counts.
+//! that the caller's counts ask for, each behind a count.
 //!
-//! A caller offers both protocols in its handshake; certificates, authority and key are those of the calls
+//! A caller asks for such a connection in its handshake; certificates, authority and key are those of the calls
 //! between nodes. The caller keeps connections that were used lately and opens more while calls are under way. One that is
 //! given up half-way is closed, so an answer never meets the wrong call. `docs/dev/design/data-path.md` has what
 //! this saves.
@@ -31,7 +31,6 @@ use tokio::time::{Instant, timeout};
 use crate::connector::{Connector, PeerStream};
 use crate::line::{self, Direction, Flight, Line, TransferKeepAlive};
 use crate::listen::TlsConnection;
-use crate::tuning::ALPN_PACED;
 
 /// No message is longer: an address, two digests, or a sentence about a fault.
 const MESSAGE_BYTES_MAX: usize = 16 << 10;
@@ -107,22 +106,13 @@ impl ShardLinks {
         flight: Flight<'_>,
         turn: Option<SemaphorePermit<'_>>,
     ) -> io::Result<(A, Bytes)> {
-        let is_paced = link.get_ref().1.alpn_protocol() == Some(ALPN_PACED);
-        let sent_bytes = payload.len();
         match turn {
-            Some(turn) if is_paced => send_paced(&mut link, [head, payload], &flight, turn).await?,
-            unused => {
-                // A link that is not paced must not hold the turn while it writes.
-                drop(unused);
-                write_and_flush(&mut link, head.chain(payload)).await?;
-            }
+            Some(turn) => send_paced(&mut link, [head, payload], &flight, turn).await?,
+            None => write_and_flush(&mut link, head).await?,
         }
         let lengths = read_frame_lengths(&mut link).await?;
         let answer = read_message(&mut link, &lengths).await?;
-        if !is_paced && sent_bytes > 0 {
-            flight.record_arrived_bytes(sent_bytes, 0);
-        }
-        let payload = receive_payload(&mut link, lengths.payload, is_paced, &flight).await?;
+        let payload = receive_payload(&mut link, lengths.payload, &flight).await?;
         self.lock_idle_links().push(Idle { link, since: Instant::now() });
         Ok((answer, payload))
     }
@@ -178,12 +168,7 @@ async fn send_paced(
 }
 
 /// The payload of an answer.
-async fn receive_payload(
-    link: &mut PeerStream,
-    length: usize,
-    is_paced: bool,
-    flight: &Flight<'_>,
-) -> io::Result<Bytes> {
+async fn receive_payload(link: &mut PeerStream, length: usize, flight: &Flight<'_>) -> io::Result<Bytes> {
     if length == 0 {
         return Ok(Bytes::new());
     }
@@ -192,7 +177,7 @@ async fn receive_payload(
     let asking = async {
         let _turn = flight.wait_for_turn().await;
         let mut left_bytes = length;
-        while is_paced && left_bytes > 0 {
+        while left_bytes > 0 {
             let bytes = flight.wait_to_send_next_piece(left_bytes).await;
             left_bytes -= bytes;
             write_and_flush(&mut to, &encode_count_and_timestamp(bytes)?[..]).await?;
@@ -201,9 +186,7 @@ async fn receive_payload(
     };
     let receiving = async {
         while payload.has_remaining_mut() {
-            let left_bytes = payload.remaining_mut();
-            let (bytes, stamp) =
-                if is_paced { read_count_and_timestamp(&mut from, left_bytes).await? } else { (left_bytes, 0) };
+            let (bytes, stamp) = read_count_and_timestamp(&mut from, payload.remaining_mut()).await?;
             let mut piece = (&mut payload).limit(bytes);
             while piece.has_remaining_mut() {
                 flight.record_arrived_bytes(wait_and_read_available_bytes(&mut from, &mut piece).await?, stamp);
@@ -240,9 +223,7 @@ pub async fn receive_call<M: Message + Default>(
     let mut payload = buffer::aligned_with_capacity(lengths.payload).limit(lengths.payload);
     while payload.has_remaining_mut() {
         let bytes = timeout(SILENCE_MAX, wait_and_read_available_bytes(link, &mut payload)).await??;
-        if link.is_paced() {
-            timeout(SILENCE_MAX, write_and_flush(link, &encode_count_and_timestamp(bytes)?[..])).await??;
-        }
+        timeout(SILENCE_MAX, write_and_flush(link, &encode_count_and_timestamp(bytes)?[..])).await??;
     }
     Ok((message, payload.into_inner().freeze()))
 }
@@ -250,8 +231,7 @@ pub async fn receive_call<M: Message + Default>(
 /// Answers a call.
 pub async fn answer_call(link: &mut TlsConnection, message: &impl Message, mut payload: Bytes) -> io::Result<()> {
     let head = encode_frame_head(message, &payload)?;
-    let unasked = if link.is_paced() { Bytes::new() } else { std::mem::take(&mut payload) };
-    write_and_flush(link, head.chain(unasked)).await?;
+    write_and_flush(link, head).await?;
     // A piece is stamped when it is asked for. Its wait for a full socket would otherwise count for the way here, and
     // the caller would ask for ever more.
     let (mut from, mut to) = tokio::io::split(link);

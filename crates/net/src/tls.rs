@@ -26,7 +26,7 @@ use crate::pki::{
     CertificateFacts, PkiError, PrivateKeyPem, key_hash_of_certificate, parse_facts, write_certificate,
     write_private_key,
 };
-use crate::tuning::{ALPN_PACED, ALPN_SHARDS};
+use crate::tuning::{SHARDS_SUFFIX, peer_protocol};
 
 /// The ALPN id of HTTP/2.
 const ALPN_HTTP2: &[u8] = b"h2";
@@ -318,14 +318,17 @@ pub fn server_config(
     Ok(Arc::new(config))
 }
 
-/// As [`server_config`], for the port of the other nodes, whose connections may carry shards.
+/// As [`server_config`], for the port of the other nodes, whose connections may carry shards. It takes only callers
+/// with this rules version.
 pub fn peer_server_config(
     own: Arc<CertificateFiles>,
     callers: &TrustedAuthority,
     time: TlsTime,
+    rules_version: u32,
 ) -> Result<Arc<ServerConfig>, TlsError> {
+    let protocol = peer_protocol(rules_version);
     let mut config = Arc::unwrap_or_clone(server_config(own, callers, time)?);
-    config.alpn_protocols = vec![ALPN_HTTP2.to_vec(), ALPN_PACED.to_vec(), ALPN_SHARDS.to_vec()];
+    config.alpn_protocols = vec![[&protocol, SHARDS_SUFFIX].concat(), protocol];
     Ok(Arc::new(config))
 }
 

@@ -140,10 +140,13 @@ pub(crate) fn tune_endpoint(endpoint: Endpoint, tuning: &NetTuning) -> Endpoint 
 /// limit of 64 KiB a GiB takes three times as many calls.
 pub(crate) const SEND_BYTES_MAX: usize = 2 << 20;
 
-/// The ALPN ids of connections that carry shards.
-pub(crate) const ALPN_PACED: &[u8] = b"strongroom-shards/2";
+/// The ALPN id of connections between nodes. It names the rules version, so that nodes with other rules do not connect.
+pub(crate) fn peer_protocol(rules_version: u32) -> Vec<u8> {
+    format!("strongroom-rules/{rules_version}").into_bytes()
+}
 
-pub(crate) const ALPN_SHARDS: &[u8] = b"strongroom-shards/1";
+/// Ends the ALPN id of a connection that carries shards and no calls.
+pub(crate) const SHARDS_SUFFIX: &[u8] = b"+shards";
 
 #[cfg(test)]
 mod tests {

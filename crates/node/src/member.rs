@@ -197,9 +197,12 @@ pub(crate) async fn check_identity_and_open_disks(config: &Config, kind: NodeKin
     let known = Arc::clone(&directory);
     let registered: RegisteredKeys = Arc::new(move |name, key| known.accepts_key_for_name(name, key));
     let tls = tls::peer_client_config(Arc::clone(&peer_files), &peer_ca, time.clone(), registered)?;
-    let channels = |tls| Channels::new(tls, NetTuning::LAN).with_address_overrides(config.peer_addresses.clone());
+    let channels = |tls| {
+        Channels::between_nodes(tls, NetTuning::LAN, strongroom_machine::rules::NEWEST)
+            .with_address_overrides(config.peer_addresses.clone())
+    };
     let client_tls = tls::server_config(Arc::clone(&server_files), &client_ca, time.clone())?;
-    let peer_tls = tls::peer_server_config(Arc::clone(&peer_files), &peer_ca, time)?;
+    let peer_tls = tls::peer_server_config(Arc::clone(&peer_files), &peer_ca, time, strongroom_machine::rules::NEWEST)?;
     let registration =
         registration_to_send(config, &genesis, registration, local.disk_stats().iter().map(|stat| stat.disk).collect());
     let member = Arc::new(Member {

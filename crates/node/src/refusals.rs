@@ -105,6 +105,7 @@ impl Refusals {
             HandshakeFault::NoCertificate
             | HandshakeFault::Expired
             | HandshakeFault::WrongAuthority
+            | HandshakeFault::OtherProtocol
             | HandshakeFault::TimedOut
             | HandshakeFault::Overloaded => refused.why.to_string(),
             // The error's own text is dropped, because its variety is unbounded.

@@ -12,8 +12,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use crate::common::{
-    ANYWHERE, Callers, Pki, Running, TIMEOUT, call_health_check, client_channels, fixed_tls_time, start_health_server,
-    start_tls_listener, trusted_authority,
+    ANYWHERE, Callers, Pki, RULES, Running, TIMEOUT, call_health_check, client_channels, fixed_tls_time, peer_channels,
+    peer_port_tls, start_health_server, start_tls_listener, trusted_authority,
 };
 use bytes::Bytes;
 use futures::StreamExt;
@@ -86,19 +86,13 @@ fn sample_put_request(slot: u8, payload: Bytes) -> PutShard {
 /// The disk of n1 as n2 reaches it.
 async fn start_server_and_connect(admits: impl Fn() -> bool + Clone + Send + 'static) -> RemoteShards {
     let pki = Pki::new();
-    let tls = tls::peer_server_config(
-        pki.issue_peer_certificate(NodeId(1)),
-        &trusted_authority(&pki.peers),
-        fixed_tls_time(),
-    )
-    .expect("a server");
+    let tls = peer_port_tls(&pki);
     let running = serve_shards(Arc::new(MemoryShards::new([DISK])), tls, admits).await;
     connect_remote_shards(&pki, running.address, TIMEOUT)
 }
 
 fn connect_remote_shards(pki: &Pki, address: SocketAddr, deadline: Duration) -> RemoteShards {
-    let links =
-        client_channels(pki.issue_peer_certificate(NodeId(2)), &pki.peers).shard_links(NodeId(1), &address.to_string());
+    let links = peer_channels(pki, RULES).shard_links(NodeId(1), &address.to_string());
     RemoteShards::new(links.expect("an address"), ShardDeadlines { put: deadline, get: deadline })
 }
 
@@ -207,12 +201,7 @@ async fn callers_that_gave_up_take_nothing_from_those_that_come_later() {
     let (stuck, well) = (DISK, DiskId::new([8; 16]));
     let store = Arc::new(MemoryShards::new([stuck, well]));
     store.set_fault(stuck, MemoryFault::Stalled);
-    let tls = tls::peer_server_config(
-        pki.issue_peer_certificate(NodeId(1)),
-        &trusted_authority(&pki.peers),
-        fixed_tls_time(),
-    )
-    .expect("a server");
+    let tls = peer_port_tls(&pki);
     let running = serve_shards(store, tls, || true).await;
     let (hasty, patient) = (
         connect_remote_shards(&pki, running.address, Duration::from_millis(300)),
@@ -237,12 +226,7 @@ async fn a_call_over_a_connection_that_has_ended_is_made_over_another() {
     drop(there);
     let store = Arc::new(MemoryShards::new([DISK]));
     let remote = connect_remote_shards(&pki, address_of_node, TIMEOUT);
-    let tls = tls::peer_server_config(
-        pki.issue_peer_certificate(NodeId(1)),
-        &trusted_authority(&pki.peers),
-        fixed_tls_time(),
-    )
-    .expect("a server");
+    let tls = peer_port_tls(&pki);
     for round in 0..3 {
         // A runtime of its own ends with everything that it serves.
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().expect("one");
@@ -257,6 +241,16 @@ async fn a_call_over_a_connection_that_has_ended_is_made_over_another() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     }
+}
+
+#[tokio::test]
+async fn a_node_with_other_rules_stores_no_shard() {
+    let pki = Pki::new();
+    let running = serve_shards(Arc::new(MemoryShards::new([DISK])), peer_port_tls(&pki), || true).await;
+    let links = peer_channels(&pki, RULES + 1).shard_links(NodeId(1), &running.address.to_string());
+    let remote = RemoteShards::new(links.expect("an address"), ShardDeadlines::default());
+    let put = remote.put(sample_put_request(0, Bytes::from_static(b"x"))).await;
+    assert!(matches!(put, Err(PutError::Unavailable { .. })), "{put:?}");
 }
 
 /// The port of clients is such a server: whatever certificate somebody has, there is no way to a shard there.
@@ -274,7 +268,7 @@ async fn a_server_of_calls_carries_no_shards() {
         .get(DISK, &sample_shard_address(0))
         .await
         .expect_err("no shards");
-    assert!(refused.to_string().contains("NoApplicationProtocol"), "{refused}");
+    assert!(refused.to_string().contains("another kind of port"), "{refused}");
 }
 
 /// What an attacker does to a TLS record that carries a part of a shard.
@@ -308,12 +302,7 @@ async fn start_tampering_proxy(server: SocketAddr, attack: Attack) -> (SocketAdd
 #[tokio::test]
 async fn an_attacker_on_the_wire_reads_changes_injects_and_replays_nothing() {
     let (pki, payload) = (Pki::new(), Bytes::from("footage ".repeat(10_000)));
-    let tls = tls::peer_server_config(
-        pki.issue_peer_certificate(NodeId(1)),
-        &trusted_authority(&pki.peers),
-        fixed_tls_time(),
-    )
-    .expect("a server");
+    let tls = peer_port_tls(&pki);
     let listened_to = serve_shards(Arc::new(MemoryShards::new([DISK])), Arc::clone(&tls), || true).await;
     let (between, heard) = start_tampering_proxy(listened_to.address, |_| ()).await;
     connect_remote_shards(&pki, between, TIMEOUT).put(sample_put_request(0, payload.clone())).await.expect("put");

@@ -189,3 +189,19 @@ pub(crate) fn client_channels(own: Arc<CertificateFiles>, servers: &Authority) -
         NetTuning::LAN,
     )
 }
+
+/// The rules version of the nodes in these tests.
+pub(crate) const RULES: u32 = 8;
+
+/// The peer port of n1.
+pub(crate) fn peer_port_tls(pki: &Pki) -> Arc<rustls::ServerConfig> {
+    let own = pki.issue_peer_certificate(NodeId(1));
+    tls::peer_server_config(own, &trusted_authority(&pki.peers), fixed_tls_time(), RULES).expect("a server")
+}
+
+/// The channels of n2.
+pub(crate) fn peer_channels(pki: &Pki, rules_version: u32) -> Channels {
+    let own = pki.issue_peer_certificate(NodeId(2));
+    let tls = tls::client_config(own, &trusted_authority(&pki.peers), fixed_tls_time()).expect("a client");
+    Channels::between_nodes(tls, NetTuning::LAN, rules_version)
+}

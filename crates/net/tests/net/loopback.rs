@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::common::{
-    Callers, FixedClock, NOW, Pki, Running, TIMEOUT, call_health_check, client_channels, fixed_tls_time,
-    one_year_validity, start_health_server, trusted_authority,
+    Callers, FixedClock, NOW, Pki, RULES, Running, TIMEOUT, call_health_check, client_channels, fixed_tls_time,
+    one_year_validity, peer_channels, peer_port_tls, start_health_server, trusted_authority,
 };
 use rustls::ClientConfig;
 use strongroom_net::channel::{Channels, is_connection_failure, tls_error_text};
@@ -90,6 +90,28 @@ async fn certificates_that_do_not_fit_the_port_are_refused_and_reported() {
         assert_eq!(why, expected, "{what}");
         assert!(source.is_loopback());
     }
+}
+
+#[tokio::test]
+async fn nodes_with_other_rules_or_without_a_version_cannot_connect_in_either_direction() {
+    let pki = Pki::new();
+    let asked = Callers::default();
+    let mut current = start_health_server(asked.clone(), peer_port_tls(&pki), AcceptLimits::for_peers()).await;
+    let call = async |channels: Channels, to: &Running| {
+        call_health_check(channels.peer_channel(NodeId(1), &to.address.to_string()).expect("an address")).await
+    };
+    let without_version = client_channels(pki.issue_peer_certificate(NodeId(2)), &pki.peers);
+    for channels in [without_version, peer_channels(&pki, RULES - 1), peer_channels(&pki, RULES + 1)] {
+        let status = call(channels, &current).await.expect_err("is refused");
+        assert!(is_connection_failure(&status), "{status:?}");
+        assert_eq!(current.next_refusal().await.1, HandshakeFault::OtherProtocol);
+    }
+    let earlier = start_peer_port_server(&pki, asked.clone()).await;
+    let status = call(peer_channels(&pki, RULES), &earlier).await.expect_err("is refused");
+    assert!(format!("{status:?}").contains("has other rules"), "{status:?}");
+    assert!(asked.seen_identities().is_empty());
+
+    call(peer_channels(&pki, RULES), &current).await.expect("the rules are the same");
 }
 
 /// R-001-15, R-002-12: only machines that were let in are answered.

@@ -202,7 +202,8 @@ impl Cluster {
     pub(crate) fn unregistered_peer_channel(&self, position: usize) -> Channel {
         let issued = self.peers.issue_peer_certificate(NodeId(9), &[], one_year_validity()).expect("issued");
         let (certificate, key) = write_certificate_and_key(&self.folder.path().join("stranger"), "peer", &issued);
-        let channels = channels_with_certificate(&certificate, &key, &self.peers);
+        let tls = client_tls_config(&certificate, &key, &self.peers);
+        let channels = Channels::between_nodes(tls, NetTuning::LAN, strongroom_machine::rules::NEWEST);
         let node = NodeId(u64::try_from(position).expect("small") + 1);
         channels.peer_channel(node, &self.addresses[position].peer.to_string()).expect("an address")
     }
@@ -398,9 +399,13 @@ fn write_certificate_and_key(folder: &Path, name: &str, issued: &IssuedCertifica
 }
 
 fn channels_with_certificate(certificate: &Path, key: &Path, servers: &Authority) -> Channels {
+    Channels::new(client_tls_config(certificate, key, servers), NetTuning::LAN)
+}
+
+fn client_tls_config(certificate: &Path, key: &Path, servers: &Authority) -> std::sync::Arc<rustls::ClientConfig> {
     let own = CertificateFiles::open(certificate, key).expect("opens");
     let trusted = TrustedAuthority::from_pem(servers.certificate_pem().as_bytes()).expect("an authority");
-    Channels::new(tls::client_config(own, &trusted, TlsTime::system()).expect("a client"), NetTuning::LAN)
+    tls::client_config(own, &trusted, TlsTime::system()).expect("a client")
 }
 
 fn bind_free_ports() -> Bound {

@@ -334,7 +334,11 @@ fn channels_node_id_and_address(cluster: &Cluster, node: &str, caller: &Caller<'
             Arc::new(config.with_no_client_auth())
         }
     };
-    (Channels::new(config, NetTuning::LAN), row.id, row.peer_address.clone())
+    (
+        Channels::between_nodes(config, NetTuning::LAN, strongroom_machine::rules::NEWEST),
+        row.id,
+        row.peer_address.clone(),
+    )
 }
 
 /// The same shard as it would be put again, with these bytes.

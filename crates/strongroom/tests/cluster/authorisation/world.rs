@@ -173,7 +173,9 @@ impl World {
     /// A new connection to a node's peer port.
     pub(crate) fn peer_channel(&self, shown: &Shown, node: usize) -> Channel {
         let to = &self.genesis.nodes[node];
-        channels_with_certificate(shown, &self.peers).peer_channel(to.id, &to.peer_address).expect("an address")
+        let tls = client_tls_config(shown, &self.peers);
+        let channels = Channels::between_nodes(tls, NetTuning::LAN, strongroom_machine::rules::NEWEST);
+        channels.peer_channel(to.id, &to.peer_address).expect("an address")
     }
 
     /// A node's own peer certificate.
