@@ -1,7 +1,7 @@
 //! Reads a chunk back where its shards are. `docs/dev/design/lines.md` says what that proves.
 //!
 //! Each node reads its shard from the disk and answers with an excerpt. Unless the excerpts give the chunk's name, the shards
-//! are fetched, so a mismatch, an absent node or one of an earlier release costs only bandwidth.
+//! are fetched, so a mismatch or an absent node costs only bandwidth.
 
 use std::time::Duration;
 
@@ -49,7 +49,7 @@ impl Engine {
         match transfer.run_with_idle_timeout(EXCERPT_SILENCE, store.excerpt(place.disk, &address, &transfer)).await {
             Some(Ok(read)) if chunk.is_claimed_by(&read.0) => return Some(read),
             Some(Ok(_)) => self.report_bad_shard(chunk, slot, FaultKind::Lying),
-            // A healthy node of an earlier release says this too.
+            // This says nothing about the shard.
             Some(Err(GetError::Unavailable { .. })) => {}
             Some(Err(_)) if chunk.bad.contains(&slot) => {}
             Some(Err(error)) => self.report_fault_from_fetch_error(chunk, slot, &error),

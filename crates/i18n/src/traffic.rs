@@ -9,9 +9,8 @@ use crate::{
 };
 
 /// One of a line's rates.
-pub fn line_rate_cell(line: &LineStatus, bits_per_second: Option<u64>) -> Cell {
+pub fn line_rate_cell(bits_per_second: Option<u64>) -> Cell {
     match bits_per_second.map(format_bit_rate) {
-        Some(rate) if line.partial => cell::text(format!("≥ {rate}")),
         Some(rate) => cell::text(rate),
         None => unknown_cell(),
     }

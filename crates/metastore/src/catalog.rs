@@ -307,7 +307,7 @@ impl Catalog for RaftCatalog {
             return self.generate_item_keys_locally(items);
         }
         let mut keys = Vec::new();
-        // A voter of 0.2.0 answers for the first item only.
+        // A voter answers for a limited number of items.
         while let [first, more @ ..] = &items[keys.len()..] {
             let more_item_ids = more.iter().copied().map(Into::into).collect();
             let request = NewItemKeyRequest { item_id: (*first).into(), more_item_ids };

@@ -60,12 +60,11 @@ fn collect_reports(node: &Node) -> Reports {
     let mut reports = Reports::default();
     for row in node.directory.nodes().iter().filter(|row| row.state != NodeState::Removed) {
         reports.districts.insert(row.id, row.district.clone());
-        // A storage node calls nobody for shards, so its silence leaves no gap in the sums.
-        let nothing = (!row.kind.serves_catalogue()).then(PingLines::default);
         let answer = node.beats.fresh_answer(row.id, node.boottime_ms());
-        reports.told.extend(answer.map(|answer| (row.id, answer.lines.or(nothing))));
+        // A storage node calls nobody for shards, so it reports nothing.
+        reports.told.extend(answer.map(|answer| (row.id, answer.lines.unwrap_or_default())));
     }
-    reports.told.insert(node.id, Some(node.lines.own_report()));
+    reports.told.insert(node.id, node.lines.own_report());
     reports
 }
 

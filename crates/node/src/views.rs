@@ -54,9 +54,8 @@ impl Views {
         Self { answers, changing: BTreeSet::new(), blind: storage_node_ids(node) }
     }
 
-    /// The answers that include a view; older releases send none.
-    pub(crate) fn known_views(&self) -> impl Iterator<Item = (NodeId, &PingResponse)> {
-        self.answers.iter().filter(|(_, answer)| answer.wall_unix_ms.is_some()).map(|(id, answer)| (*id, answer))
+    fn known_views(&self) -> impl Iterator<Item = (NodeId, &PingResponse)> {
+        self.answers.iter().map(|(id, answer)| (*id, answer))
     }
 
     /// Broken links: pairs whose first node does not reach the second, although the second is running.
@@ -127,11 +126,7 @@ mod tests {
     #[test]
     fn a_line_is_cut_only_to_a_node_that_runs() {
         let cuts = |unreached: &[&[u64]]| {
-            let answer = |ids: &&[u64]| PingResponse {
-                wall_unix_ms: Some(1),
-                unreached_node_ids: ids.to_vec(),
-                ..Default::default()
-            };
+            let answer = |ids: &&[u64]| PingResponse { unreached_node_ids: ids.to_vec(), ..Default::default() };
             let views = Views {
                 answers: (1..).map(NodeId).zip(unreached.iter().map(answer)).collect(),
                 changing: BTreeSet::new(),
@@ -147,8 +142,7 @@ mod tests {
 
     #[test]
     fn a_node_that_reaches_none_of_a_hundred_names_only_a_few() {
-        let answer =
-            |unreached_node_ids| PingResponse { wall_unix_ms: Some(1), unreached_node_ids, ..Default::default() };
+        let answer = |unreached_node_ids| PingResponse { unreached_node_ids, ..Default::default() };
         let views = Views {
             answers: [(NodeId(1), answer((2..=101).collect())), (NodeId(2), answer(Vec::new()))].into(),
             changing: BTreeSet::new(),

@@ -100,7 +100,6 @@ impl VoterHistory {
     }
 
     pub(crate) fn note_answer(&mut self, from: NodeId, answer: &PingResponse) {
-        // An older release does not report the voters, so its answer is useless.
         let Some(known) = &answer.voters else { return };
         let knows_cluster = answer.applied_index > 0;
         let sets = known.sets.iter().map(|set| set.voters.iter().map(|voter| NodeId(voter.node_id)).collect());

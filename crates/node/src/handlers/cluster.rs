@@ -314,7 +314,7 @@ fn node_status(node: &Node, rows: &dyn Rows, row: &NodeRow, raft: &MetastoreMetr
         data_version: answer.as_ref().and_then(|answer| answer.data_version),
         rules_version: Some(rules::hold::supported_version(rows, row)?),
         clock_offset_ms: answer.as_ref().and_then(|answer| answer.clock_offset_ms),
-        view_known: answer.as_ref().is_some_and(|answer| answer.wall_unix_ms.is_some()),
+        view_known: answer.is_some(),
         unreached_nodes: to_strings(answer.iter().flat_map(|answer| &answer.unreached_node_ids).map(|id| NodeId(*id))),
         key_place: text_or_empty(answer.as_ref().map(|answer| &answer.key_place)),
         metadata_encrypted: answer.as_ref().and_then(|answer| answer.metadata_encrypted),

@@ -86,9 +86,7 @@ pub(super) fn plan_node_stop(
     let has_view = |id: &&NodeId| living.iter().any(|row| row.id == **id && row.kind.serves_catalogue());
     Ok(PlanStopResponse {
         possible,
-        unknown_nodes: to_strings(
-            others.iter().filter(has_view).filter(|id| views.known_views().all(|(known, _)| known != **id)),
-        ),
+        unknown_nodes: to_strings(others.iter().filter(has_view).filter(|id| !views.answers.contains_key(id))),
         nodes: to_strings(&stopped),
         concerns: typed::messages_to_english(&concerns),
         concerns_typed: typed::messages_to_wire(&concerns),
@@ -102,7 +100,7 @@ fn voters_unfit_for_quorum(answers: &[PingResponse], applied_index: u64) -> Vec<
     const BEHIND_ENTRIES_MAX: u64 = 10_000;
     let is_unfit = |answer: &&PingResponse| {
         (1..limits::METADATA_ROOM_FOR_UPLOADS).contains(&answer.metadata_free_bytes)
-            || answer.wall_unix_ms.is_some() && answer.clock_offset_ms.is_none()
+            || answer.clock_offset_ms.is_none()
             || applied_index.saturating_sub(answer.applied_index) > BEHIND_ENTRIES_MAX
     };
     answers.iter().filter(is_unfit).map(|answer| NodeId(answer.node_id)).collect()
@@ -120,6 +118,7 @@ mod tests {
             node_id,
             metadata_free_bytes,
             applied_index,
+            clock_offset_ms: Some(0),
             ..Default::default()
         });
         assert_eq!(voters_unfit_for_quorum(&answers, 50_000), [NodeId(2), NodeId(3)]);

@@ -102,8 +102,7 @@ async fn ping_and_record_health(node: &Node, other: &NodeRow) -> bool {
         Ok(Ok(answer)) => {
             line.record_ping_round_trip(asked_at.elapsed(), answer.get_ref().line_stamp_us);
             let answer = answer.into_inner();
-            let wall = answer.wall_unix_ms.or_else(|| wall_time_from_ping_response(other, &answer));
-            node.clock.record_peer_reading(other.id, (wall, answer.clock_offset_ms), asked_at_ms);
+            node.clock.record_peer_reading(other.id, (answer.wall_unix_ms, answer.clock_offset_ms), asked_at_ms);
             let follows = answer.follows_caller;
             (Some(answer), follows)
         }
@@ -139,12 +138,6 @@ fn has_applied_lost_entries(node: &Node, answer: &PingResponse) -> bool {
     }
     let last = restore::last_restore(&*node.metastore.local_view().rows());
     last.is_ok_and(|last| last.is_some_and(|last| last.plan.gives_up_entry(answer.applied_term, answer.applied_index)))
-}
-
-/// A voter of an earlier release reports its time only in its reading for the next tick.
-fn wall_time_from_ping_response(voter: &NodeRow, answer: &PingResponse) -> Option<i64> {
-    let reading = strongroom_machine::readings::verify(voter.id, &voter.clock_vkey.parse().ok()?, &answer.reading_cbor);
-    Some(reading.ok()?.wall.0)
 }
 
 /// Proves to another node that this node is a voter, if it is.

@@ -20,8 +20,8 @@ const CHOKED_MS: u32 = 250;
 pub(super) struct Reports {
     /// The district of each node that is not removed.
     pub(super) districts: BTreeMap<NodeId, DistrictName>,
-    /// The nodes that answer. One of an earlier release has no report.
-    pub(super) told: BTreeMap<NodeId, Option<PingLines>>,
+    /// The nodes that answer.
+    pub(super) told: BTreeMap<NodeId, PingLines>,
 }
 
 /// Reported calls as one district sees them, after the district at their other end.
@@ -33,7 +33,7 @@ impl Reports {
     }
 
     pub(super) fn reports_of_others(&self, own: NodeId) -> impl Iterator<Item = &PingLines> {
-        self.told.iter().filter(move |(id, _)| **id != own).filter_map(|(_, told)| told.as_ref())
+        self.told.iter().filter(move |(id, _)| **id != own).map(|(_, told)| told)
     }
 
     /// Each line, by district. A lone district has none.
@@ -42,8 +42,7 @@ impl Reports {
         let strained: BTreeMap<_, _> =
             all.iter().map(|(district, paths)| (*district, count_districts_with_strained_path(paths))).collect();
         let line = |(district, paths): (&&DistrictName, &Paths<'_>)| {
-            let reports =
-                self.told.iter().any(|(id, told)| told.is_some() && self.district_of_node(id.0) == Some(*district));
+            let reports = self.told.keys().any(|id| self.district_of_node(id.0) == Some(*district));
             if !reports || paths.is_empty() {
                 return unknown_status(district.as_str());
             }
@@ -56,7 +55,6 @@ impl Reports {
                 state: if is_full || is_choked { FULL } else { FREE }.to_owned(),
                 out_bits_per_second: Some(bits(|calls| calls.sent_kbit_per_second)),
                 in_bits_per_second: Some(bits(|calls| calls.received_kbit_per_second)),
-                partial: self.told.values().any(Option::is_none),
                 round_trip_ms: calls().map(|calls| i64::from(calls.round_trip_ms)).filter(|ms| *ms > 0).min(),
                 ..unknown_status(district.as_str())
             }
@@ -67,7 +65,7 @@ impl Reports {
     fn paths_by_district(&self) -> BTreeMap<&DistrictName, Paths<'_>> {
         let mut paths: BTreeMap<_, _> = self.districts.values().map(|district| (district, Vec::new())).collect();
         for (id, told) in &self.told {
-            for calls in told.iter().flat_map(|told| &told.districts) {
+            for calls in &told.districts {
                 let Some((near, far)) = self.district_of_node(id.0).zip(self.district_of_node(calls.node_id)) else {
                     continue;
                 };

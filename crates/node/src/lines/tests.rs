@@ -16,7 +16,7 @@ fn reports_for_districts(districts: u64, change: impl Fn(u64, &mut PingDistrict)
         let mut districts: Vec<_> = (1..=districts).filter(|far| *far != id).map(idle).collect();
         districts.iter_mut().for_each(|calls| change(id, calls));
         reports.districts.insert(NodeId(id), format!("d{id}").parse().expect("a name"));
-        reports.told.insert(NodeId(id), Some(PingLines { districts, ..PingLines::default() }));
+        reports.told.insert(NodeId(id), PingLines { districts, ..PingLines::default() });
     }
     reports
 }
@@ -65,17 +65,17 @@ fn a_line_that_is_too_slow_for_any_shard_is_full() {
 }
 
 #[test]
-fn a_district_that_reports_nothing_is_unknown_and_the_other_rates_are_partial() {
+fn a_district_that_reports_nothing_is_unknown() {
     let mut reports = reports_for_districts(3, |_, _| {});
-    reports.told.insert(NodeId(3), None);
+    reports.told.remove(&NodeId(3));
     assert_eq!(line_states(&reports), [FREE, FREE, UNKNOWN]);
-    assert_eq!((reports.line_statuses()[0].partial, reports.line_statuses()[2].out_bits_per_second), (true, None));
+    assert_eq!(reports.line_statuses()[2].out_bits_per_second, None);
 }
 
 #[test]
 fn only_other_nodes_lessen_a_share() {
     let mut reports = reports_for_districts(3, |_, _| {});
-    for told in reports.told.values_mut().flatten().take(2) {
+    for told in reports.told.values_mut().take(2) {
         (told.wanted_node_ids, told.uploaders) = (vec![3, 99], vec![7]);
     }
     let limit = BandwidthLimit { bits_per_second: 480_000, hours: None };

@@ -20,7 +20,7 @@ impl RemoteShards {
                 return Ok(());
             }
         }
-        // After a fault, single puts serve a node of 0.2.0, or tell which shard is refused and why.
+        // After a fault, single puts tell which shard is refused and why.
         try_join_all(shards.into_iter().map(|shard| self.send(shard, transfer))).await.map(drop)
     }
 }

@@ -56,7 +56,7 @@ pub(super) async fn show_or_limit_district_links(
 pub(super) fn district_link_columns() -> Columns<'static, LineStatus> {
     columns![it: LineStatus;
         district_line: it.district, state: cell::code("line_state", &it.state),
-        rate_out: traffic::line_rate_cell(it, it.out_bits_per_second), rate_in: traffic::line_rate_cell(it, it.in_bits_per_second),
+        rate_out: traffic::line_rate_cell(it.out_bits_per_second), rate_in: traffic::line_rate_cell(it.in_bits_per_second),
         round_trip: traffic::duration_cell(it.round_trip_ms), background_limit: traffic::line_limit_cell(it),
     ]
 }

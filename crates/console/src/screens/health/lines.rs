@@ -9,8 +9,8 @@ use crate::parts::{self, Table};
 
 pub(super) fn network_lines_section(v: &PageRequest, lines: &[LineStatus]) -> Html {
     let columns = columns![it: LineStatus;
-        district, state: cell::code("line_state", &it.state), rate_out: traffic::line_rate_cell(it, it.out_bits_per_second),
-        rate_in: traffic::line_rate_cell(it, it.in_bits_per_second), round_trip: traffic::duration_cell(it.round_trip_ms),
+        district, state: cell::code("line_state", &it.state), rate_out: traffic::line_rate_cell(it.out_bits_per_second),
+        rate_in: traffic::line_rate_cell(it.in_bits_per_second), round_trip: traffic::duration_cell(it.round_trip_ms),
         background_limit: traffic::line_limit_cell(it),
     ];
     let table = Table::from_columns_and_rows(v, "health", &columns, lines).right_align_columns(&[2, 3, 4]);
@@ -20,7 +20,6 @@ pub(super) fn network_lines_section(v: &PageRequest, lines: &[LineStatus]) -> Ht
 pub(super) async fn background_work_section(v: &PageRequest) -> Html {
     let (work, none) = match v.call_cluster(ListWorkRequest {}).await {
         Ok(listed) => (listed.work, v.translate("health-no-work")),
-        // A node of an earlier release does not know this call.
         Err(_) => (Vec::new(), v.translate("health-unknown")),
     };
     let columns = columns![it: Work;

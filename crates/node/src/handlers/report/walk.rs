@@ -95,7 +95,7 @@ enum Pass {
     Later(u64),
 }
 
-/// The first byte of a token. Nodes of earlier releases know only those of [`Pass::Only`].
+/// The first byte of a token.
 const STAGES: [(StartKind, u8); 3] = [(StartKind::Activities, 0), (StartKind::Items, 2), (StartKind::Traces, 3)];
 const RECORDS: u8 = 1;
 /// Added to it for the other passes, whose record follows.
@@ -262,7 +262,6 @@ pub(super) fn page_of_activities_and_items<M>(
         (Some(key), _, _) => encode_page_token(of, pass, &key),
         (None, Pass::Until(seq), _) => encode_page_token(of, Pass::Later(seq), &[]),
         (None, _, StartKind::Activities) => encode_page_token(StartKind::Items, first, &[]),
-        // A node of an earlier release would not know this token, and has no traces.
         (None, _, StartKind::Items) if !UNASSIGNED_TRACES.scan(rows, &(), None, 1)?.is_empty() => {
             encode_page_token(StartKind::Traces, first, &[])
         }
