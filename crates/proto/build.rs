@@ -208,15 +208,11 @@ fn write_call_trait_impl(code: &mut String, (method, path): (&Method, &str), is_
     } else {
         ""
     };
-    let (asked, answered) = (
-        shapes.message_entry_expression(&method.input_proto_type),
-        shapes.message_entry_expression(&method.output_proto_type),
-    );
+    let shape = shapes.message_entry_expression(&method.input_proto_type);
     writeln!(
         code,
         "impl crate::rpc::Call for {request} {{ type Answer = {answer}; const PATH: &'static str = \"{path}\"; \
-         const SHAPE: &'static crate::shape::Shape = {asked}; \
-         const ANSWER_SHAPE: &'static crate::shape::Shape = {answered}; {key} }}"
+         const SHAPE: &'static crate::shape::Shape = {shape}; {key} }}"
     )
     .expect("a string grows");
 }

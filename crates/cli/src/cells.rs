@@ -14,7 +14,7 @@ pub(crate) fn percent(percent: u32) -> Cell {
     if percent == 0 { Cell::Empty } else { cell::text(format!("{percent} %")) }
 }
 
-/// All classes of an item. An earlier release tells only one, and `open` is never in the list.
+/// All classes of an item. `open` is never in the list.
 pub(crate) fn item_classes(all: &[String], strongest: &str) -> Cell {
     if all.is_empty() { cell::code("class", strongest) } else { cell::codes("class", all) }
 }

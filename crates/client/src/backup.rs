@@ -125,10 +125,8 @@ impl Run<'_> {
     async fn fetch_and_store_parts(&mut self, client: &Client, endpoint: &Endpoint) -> Result<BackupHead, Broken> {
         let wrong = || BackupError::from(ClientError::protocol(msg!("backup-differs-from-manifest")));
         let early = broken::ended_early_status;
-        let call = rpc::call_server_streaming(
-            endpoint.channel.clone(),
-            client.wrap_with_release_and_login(self.request.clone()),
-        );
+        with_timeout(client.require_current_release(endpoint)).await?;
+        let call = rpc::call_server_streaming(endpoint.channel.clone(), client.wrap_with_login(self.request.clone()));
         let mut stream = with_timeout(call).await?.into_inner();
         let head = with_timeout(stream.message()).await?.ok_or_else(early)?.head;
         let head = head.filter(|head| head.cluster_id == client.cluster().as_bytes()[..]).ok_or_else(wrong)?;

@@ -3,6 +3,7 @@
 mod attempts;
 mod handshake;
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -17,13 +18,11 @@ use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
 use strongroom_proto::cluster::{ShowStatusRequest, ShowStatusResponse};
 use strongroom_proto::gap::AnswerGaps;
-use strongroom_proto::handshake::{RELEASE_HEADER, Release};
 use strongroom_proto::rpc::{self, Call, Paged};
 use strongroom_proto::{
-    BATCHES_HEADER, DECISION_HEADER, GATEWAYS_HEADER, LOGIN_HEADER, NODES_HEADER, SOURCE_HEADER, TRIAL_HEADER, convert,
-    status,
+    DECISION_HEADER, GATEWAYS_HEADER, LOGIN_HEADER, NODES_HEADER, SOURCE_HEADER, TRIAL_HEADER, convert, status,
 };
-use strongroom_types::{ClusterId, DecisionText, IdempotencyKey, Message, Reason, Refusal, UnixMillis, limits, msg};
+use strongroom_types::{ClusterId, DecisionText, IdempotencyKey, Message, Refusal, UnixMillis, limits, msg};
 use tokio::time::Instant;
 use tonic::metadata::{Binary, MetadataMap, MetadataValue};
 use tonic::transport::Channel;
@@ -39,7 +38,6 @@ use crate::login_token::LoginToken;
 use crate::signed_call::SignedCall;
 pub(crate) use attempts::{Attempts, PAUSE_LONGEST};
 use attempts::{PUT_OFF_HOLDS, Verdict};
-use handshake::{Handshakes, Method};
 
 #[derive(Clone)]
 pub struct ClientSettings {
@@ -134,6 +132,8 @@ pub struct Client {
     source: Option<IpAddr>,
     /// Index of the one endpoint to ask, where it matters which node answers.
     only: Option<usize>,
+    /// Whether nodes of earlier releases get calls too.
+    takes_any_release: bool,
     gaps: AnswerGaps,
     /// Index of the endpoint that answered last. Clones share it, and an upload has its own.
     preferred: Arc<AtomicUsize>,
@@ -145,9 +145,8 @@ struct Inner {
     endpoints: RwLock<Vec<String>>,
     server_name: Option<String>,
     gateways: Mutex<Gateways>,
-    /// Whether the last successful answer offered `IngestOriginals`.
-    takes_batches: AtomicBool,
-    handshakes: Handshakes,
+    /// The addresses at which a node has named this release or a later one.
+    current_nodes: Mutex<BTreeSet<String>>,
     ended_sessions: EndedSessions,
     channels: Channels,
     /// Connections of their own for the streams of uploads: small calls do not wait behind footage.
@@ -181,8 +180,7 @@ impl Client {
                 endpoints: RwLock::new(context.endpoints.clone()),
                 server_name: context.server_name.clone(),
                 gateways: Mutex::new(gateways),
-                takes_batches: AtomicBool::new(false),
-                handshakes: Handshakes::default(),
+                current_nodes: Mutex::default(),
                 ended_sessions: EndedSessions::default(),
                 channels: Channels::new(Arc::clone(&tls), settings.tuning.with_room_for_unread_streams()),
                 upload_channels: Channels::new(tls, settings.tuning),
@@ -193,6 +191,7 @@ impl Client {
             login: None,
             source: None,
             only: None,
+            takes_any_release: false,
             gaps: AnswerGaps::default(),
         };
         for index in 0..context.endpoints.len() {
@@ -280,32 +279,24 @@ impl Client {
     pub(crate) async fn for_upload(&self) -> Self {
         if self.lock_gateways().needs_gateway_list() {
             // Every answer names the nodes. Without one, the upload goes where other calls go.
-            let _ = Self { patience_max: Duration::ZERO, ..self.clone() }.fetch_rules_version().await;
+            let _ = Self { patience_max: Duration::ZERO, ..self.clone() }.fetch_node_release().await;
         }
         let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
         let next = self.lock_gateways().pick_upload_endpoint(&endpoints, self.now());
         next.map_or_else(|| self.clone(), |index| Self { preferred: Arc::new(index.into()), ..self.clone() })
     }
 
-    /// Waits until a node answers at all, and gives the rules version that it names. Nodes before 0.4.0 name none. A health
-    /// check asks, because it leaves no record.
-    pub(crate) async fn fetch_rules_version(&self) -> Result<Option<u32>, ClientError> {
-        let send = |to: Endpoint| async move { self.inner.handshakes.fetch_rules_version(&to).await }.boxed();
-        self.send_with_retries(Duration::ZERO, &send).await
-    }
-
-    pub(crate) fn cluster_accepts_batches(&self) -> bool {
-        self.inner.takes_batches.load(Ordering::Relaxed)
+    fn lock_current_nodes(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.inner.current_nodes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn lock_gateways(&self) -> MutexGuard<'_, Gateways> {
         self.inner.gateways.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A message as it is sent: with this program's release, and the login where there is one.
-    pub(crate) fn wrap_with_release_and_login<T>(&self, message: T) -> Request<T> {
+    /// A message as it is sent: with the login where there is one.
+    pub(crate) fn wrap_with_login<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
-        request.metadata_mut().insert(RELEASE_HEADER, Release::OWN.to_string().parse().expect("it is ASCII"));
         if let Some(token) = &self.login {
             let mut value = MetadataValue::from_bytes(token.as_bytes());
             value.set_sensitive(true);
@@ -442,45 +433,33 @@ impl Client {
         request: Q,
         signature: Option<Signature>,
     ) -> Result<Q::Answer, ClientError> {
-        let method = Method { path: Q::PATH, request: Q::SHAPE, answer: Q::ANSWER_SHAPE };
-        let answer = self.call_encoded(method, request.encode_to_vec().into(), signature.as_ref()).await?;
+        let answer = self.call_encoded(Q::PATH, request.encode_to_vec().into(), signature.as_ref()).await?;
         rpc::decode(answer).map_err(|status| ClientError::Refused(status::to_refusal(&status)))
     }
 
     async fn call_encoded(
         &self,
-        method: Method,
+        path: &'static str,
         request: Bytes,
         signature: Option<&Signature>,
     ) -> Result<Bytes, ClientError> {
         let sending = Duration::from_secs(request.len() as u64 / limits::CALL_BYTES_PER_SECOND_MIN);
         let deadline = self.inner.settings.call_deadline + sending;
-        let handshakes = &self.inner.handshakes;
         let request = &request;
         let send = move |to: Endpoint| {
             async move {
-                let mut message = self.wrap_with_release_and_login(
-                    handshakes.adapt_request_to_node(&to, method, request.clone(), &self.gaps).await?,
-                );
+                self.require_current_release(&to).await?;
+                let mut message = self.wrap_with_login(request.clone());
                 message.set_timeout(deadline);
                 if let Some((name, signature)) = signature {
                     message.metadata_mut().insert_bin(*name, signature.clone());
                 }
-                let answer = rpc::call_unary_encoded(to.channel.clone(), method.path, message).await?;
-                handshakes.learn_state_names(&to, method, &answer).await;
-                Ok(answer)
+                let answer = rpc::call_unary_encoded(to.channel.clone(), path, message).await?;
+                self.check_release_of_answer(&to, answer)
             }
             .boxed()
         };
-        self.send_with_retries(sending, &send).await.map_err(|error| match error {
-            // A build between two releases can lack a call of its release, and takes it for an attempt to delete.
-            ClientError::Refused(refusal)
-                if refusal.reason == Reason::NoSuchAct && !handshake::is_handshake_refusal(&refusal) =>
-            {
-                handshake::missing_call_refusal(method).into()
-            }
-            other => other,
-        })
+        self.send_with_retries(sending, &send).await
     }
 
     fn confirm_and_sign(&self, assent: &DecisionText, key: &IdempotencyKey) -> Result<Signature, ClientError> {
@@ -505,7 +484,6 @@ impl Client {
             let status = match tokio::time::timeout(deadline, send(endpoint.clone())).await {
                 Ok(Ok(response)) => {
                     self.learn_from_headers(response.metadata());
-                    self.inner.takes_batches.store(response.metadata().contains_key(BATCHES_HEADER), Ordering::Relaxed);
                     self.lock_gateways().mark_responsive(&endpoint.address);
                     if let Some(met) = &self.inner.settings.nodes {
                         met.lock().unwrap_or_else(PoisonError::into_inner).answered = Some(endpoint.address.clone());
@@ -585,8 +563,15 @@ impl Client {
                 let detail = self.own_certificate_fault().unwrap_or(detail);
                 return Err(ClientError::NotTrusted { endpoint: endpoint.address.clone(), detail });
             }
+            // One node may have missed the upgrade. So the others are tried first, and one that asks for patience gets it.
+            Verdict::EarlierRelease(release) => {
+                self.lock_current_nodes().remove(&endpoint.address);
+                if !attempts.distrusted.insert(endpoint.address.clone()) && attempts.put_off.is_none() {
+                    return Err(ClientError::earlier_release(&endpoint.address, release));
+                }
+            }
             Verdict::Elsewhere => {
-                self.inner.handshakes.forget_endpoint(endpoint);
+                self.lock_current_nodes().remove(&endpoint.address);
                 self.lock_gateways().mark_silent(&endpoint.address, self.now());
             }
             Verdict::Later => attempts.put_off = Some((Instant::now(), status.clone())),
@@ -622,6 +607,7 @@ impl Client {
                 detail: status::to_refusal(status).message,
             },
             Verdict::NotTrusted(detail) => ClientError::NotTrusted { endpoint: endpoint.address.clone(), detail },
+            Verdict::EarlierRelease(release) => ClientError::earlier_release(&endpoint.address, release),
             Verdict::Later | Verdict::Final => ClientError::Refused(status::to_refusal(status)),
         })
     }
@@ -670,17 +656,4 @@ fn ensure_idempotency_key<Q: Call>(request: &mut Q) -> Option<&str> {
         *key = new_idempotency_key().to_string();
     }
     Some(key)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn a_call_that_the_node_lacks_asks_for_an_upgrade() {
-        let running = crate::testing::Running::start().await;
-        let error = running.client().ask(ShowStatusRequest::default()).await.expect_err("the fake has no such service");
-        let refusal = error.refusal().expect("a refusal");
-        assert_eq!((refusal.reason, refusal.remedy.id()), (Reason::NoSuchAct, Some("hint-upgrade-nodes-first")));
-    }
 }

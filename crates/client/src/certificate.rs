@@ -13,7 +13,7 @@ impl Client {
     pub async fn fetch_disposal_certificate(&self, batch: &str) -> Result<Vec<u8>, ClientError> {
         self.fetch_all_parts(
             |part_token| FetchCertificateRequest { disposal_id: batch.to_owned(), part_bytes: PART_BYTES, part_token },
-            |part| (part.offset_bytes, part.certificate, part.next_part_token),
+            |part| (part.certificate, part.next_part_token),
         )
         .await
     }
@@ -26,7 +26,7 @@ impl Client {
                 part_bytes: PART_BYTES,
                 part_token,
             },
-            |part| (part.offset_bytes, part.certificate, part.next_part_token),
+            |part| (part.certificate, part.next_part_token),
         )
         .await
     }
@@ -34,16 +34,12 @@ impl Client {
     async fn fetch_all_parts<Q: Call>(
         &self,
         request: impl Fn(Bytes) -> Q,
-        part: impl Fn(Q::Answer) -> (u64, Bytes, Bytes),
+        part: impl Fn(Q::Answer) -> (Bytes, Bytes),
     ) -> Result<Vec<u8>, ClientError> {
         let mut file = Vec::new();
         let mut token = Bytes::new();
         loop {
-            let (offset_bytes, bytes, next) = part(Box::pin(self.ask(request(token))).await?);
-            // A node of an earlier release answers from the beginning.
-            if offset_bytes == 0 {
-                file.clear();
-            }
+            let (bytes, next) = part(Box::pin(self.ask(request(token))).await?);
             file.extend_from_slice(&bytes);
             if next.is_empty() {
                 return Ok(file);

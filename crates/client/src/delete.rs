@@ -5,7 +5,7 @@ use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
 use strongroom_proto::catalog::{ShowItemRequest, ShowItemResponse};
 use strongroom_proto::status;
-use strongroom_types::{ItemId, Message, argument, msg, with_causes};
+use strongroom_types::{ItemId, Message, Reason, Refusal, argument, msg, with_causes};
 
 use crate::{Context, Failure};
 
@@ -49,7 +49,13 @@ pub async fn request_delete_for_refusal(
                     error = Message::english_prose(status.message())
                 ));
             }
-            Err(status) => return Ok(status::to_refusal(&status).into()),
+            Err(status) => {
+                let refusal = status::to_refusal(&status);
+                // The node cannot know that this call is no mistake, and also advises to install its release.
+                let is_expected = refusal.reason == Reason::NoSuchAct;
+                let remedy = if is_expected { msg!("hint-use-disposal-process") } else { refusal.remedy };
+                return Ok(Refusal { remedy, ..refusal }.into());
+            }
         }
     }
     Err(last)

@@ -52,9 +52,7 @@ impl Client {
             return Err(ClientError::Refused(Refusal::invalid(msg!("batch-item-count-invalid", max, count))));
         }
         if count <= BATCH {
-            let is_added = !asked.series_id.is_empty();
-            let answer = self.ask(asked).await?.disposal.unwrap_or_default();
-            return if is_added { require_series(answer) } else { Ok(answer) };
+            return Ok(self.ask(asked).await?.disposal.unwrap_or_default());
         }
         let mut series = Disposal { disposal_id: asked.series_id, ..Disposal::default() };
         let mut done = 0;
@@ -76,7 +74,7 @@ impl Client {
                         .join([refusal.remedy.clone(), msg!("hint-series-add-rest", series = series.disposal_id)]);
                     return Err(ClientError::Refused(Refusal { remedy, ..refusal }));
                 }
-                answer => require_series(answer?.disposal.unwrap_or_default())?,
+                answer => answer?.disposal.unwrap_or_default(),
             };
             took = began.elapsed();
             done += size;
@@ -90,15 +88,6 @@ impl Client {
 fn next_batch_size(left: usize, batch_count: usize) -> usize {
     let room = limits::SERIES_BATCHES_MAX.saturating_sub(batch_count);
     left.div_ceil((room / 2).max(1)).clamp(SERIES_BATCH_ITEMS, limits::DISPOSAL_ITEMS_MAX).min(left)
-}
-
-/// A node of an earlier release overlooks the fields of a series, and makes a batch of its own.
-fn require_series(answer: Disposal) -> Result<Disposal, ClientError> {
-    if answer.batch_count > 0 {
-        return Ok(answer);
-    }
-    let message = msg!("series-unknown-to-node", batch = answer.disposal_id);
-    Err(ClientError::Refused(Refusal { remedy: msg!("hint-upgrade-every-node"), ..Refusal::invalid(message) }))
 }
 
 /// The planned items that may go. Fails if there is none.

@@ -40,16 +40,12 @@ loosening_calls! {
 }
 
 impl Client {
-    /// None if the cluster does not say, as one of an earlier release does not. That stands in the way of no call, so
-    /// the only error is that no node answers at all.
+    /// None if the cluster does not say. That stands in the way of no call, so the only error is that no node can be asked.
     pub async fn preview_effect(
         &self,
         asked: PreviewEffectRequest,
     ) -> Result<Option<PreviewEffectResponse>, ClientError> {
-        match self.fetch_rules_version().await {
-            Ok(_) => Ok(self.ask(asked).await.ok()),
-            Err(error) if error.is_outage() => Err(error),
-            Err(_) => Ok(None),
-        }
+        self.fetch_node_release().await?;
+        Ok(self.ask(asked).await.ok())
     }
 }

@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use strongroom_net::channel::AddressError;
 use strongroom_net::tls::TlsError;
-use strongroom_types::{ErrorKind, Message, Reason, Refusal, ToMessage};
+use strongroom_proto::handshake::Release;
+use strongroom_types::{ErrorKind, Message, Reason, Refusal, ToMessage, msg};
 
 use crate::context::ContextError;
 
@@ -30,6 +31,9 @@ pub enum ClientError {
         /// The TLS error.
         detail: Message,
     },
+    /// The cluster runs an earlier release than this program.
+    #[message("node-of-earlier-release", endpoint, release, own = Release::OWN.to_string())]
+    EarlierRelease { endpoint: String, release: Message },
     /// The node answered something that it must not.
     #[message("node-response-invalid", detail)]
     Protocol { detail: Message },
@@ -85,7 +89,10 @@ impl ClientError {
     pub const fn exit_kind(&self) -> ExitKind {
         match self {
             Self::Refused(refusal) => ExitKind::from_reason(refusal.reason),
-            Self::Unreachable { .. } | Self::NotTrusted { .. } | Self::Protocol { .. } => ExitKind::Failed,
+            Self::Unreachable { .. }
+            | Self::NotTrusted { .. }
+            | Self::EarlierRelease { .. }
+            | Self::Protocol { .. } => ExitKind::Failed,
             Self::Context(_) | Self::Tls(_) | Self::Address(_) => ExitKind::Usage,
         }
     }
@@ -96,6 +103,7 @@ impl ClientError {
             Self::Refused(refusal) => Some(refusal),
             Self::Unreachable { .. }
             | Self::NotTrusted { .. }
+            | Self::EarlierRelease { .. }
             | Self::Protocol { .. }
             | Self::Context(_)
             | Self::Tls(_)
@@ -105,6 +113,14 @@ impl ClientError {
 
     pub(crate) fn protocol(detail: Message) -> Self {
         Self::Protocol { detail }
+    }
+
+    pub(crate) fn earlier_release(endpoint: &str, release: Option<Release>) -> Self {
+        let release = match release {
+            Some(release) => msg!("the-release", release = release.to_string()),
+            None => msg!("the-unnamed-release"),
+        };
+        Self::EarlierRelease { endpoint: endpoint.to_owned(), release }
     }
 
     /// Whether the cluster may still answer: no node could be reached, or it asks to try again. A quota needs somebody to be told.

@@ -268,6 +268,9 @@ impl From<ClientError> for Failure {
             ClientError::NotTrusted { .. } => {
                 Self { kind, ..Self::failed(with_causes!(error)) }.or_hint(msg!("hint-check-context-certificates"))
             }
+            ClientError::EarlierRelease { .. } => {
+                Self { kind, ..Self::failed(with_causes!(error)) }.or_hint(msg!("hint-match-node-release"))
+            }
             ClientError::Protocol { .. } | ClientError::Tls(_) | ClientError::Address(_) => {
                 Self { kind, ..Self::failed(with_causes!(error)) }
             }

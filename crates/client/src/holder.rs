@@ -10,7 +10,7 @@ use std::path::Path;
 use bytes::Bytes;
 use strongroom_proto::holder::{HeldCopy, ListOwnCopiesRequest, RegisteredCopy, ReportCopiesRequest};
 use strongroom_proto::request;
-use strongroom_types::{Reason, limits};
+use strongroom_types::limits;
 
 use crate::{Client, ClientError};
 use strongroom_files::file;
@@ -58,7 +58,7 @@ impl HeldCopiesReporter {
     }
 
     /// Reports what has changed, and returns the copies that have orders. `held` must name every copy that is on the
-    /// disk. A cluster refuses before rules version 5.
+    /// disk.
     pub async fn report_changes(
         &mut self,
         client: &Client,
@@ -116,10 +116,4 @@ impl HeldCopiesReporter {
     fn empty_report_request(&self) -> ReportCopiesRequest {
         request!(ReportCopiesRequest { store: &self.store })
     }
-}
-
-/// Whether a round has failed because the cluster is not upgraded yet.
-#[must_use]
-pub fn is_unsupported_by_cluster(error: &ClientError) -> bool {
-    error.is_refused_for(Reason::WrongState) || error.is_refused_for(Reason::NoSuchAct)
 }

@@ -13,10 +13,6 @@ impl Client {
             let mut part =
                 self.ask(ShowSheetRequest { inspection: Some(inspection.clone()), first_line_index }).await?;
             let is_last = part.lines_left == 0 || part.lines.is_empty();
-            // A node of an earlier release answers with all lines.
-            if part.lines.first().zip(lines.first()).is_some_and(|(now, before)| now.item_id == before.item_id) {
-                lines.clear();
-            }
             lines.append(&mut part.lines);
             if is_last {
                 let missing = lines.iter().filter(|line| line.entries.is_empty()).count();

@@ -3,6 +3,7 @@
 //! It promises:
 //! - A call is tried at every node in turn until it is answered or patience ends; its idempotency key stays the same, so
 //!   that trying again never does a thing twice.
+//! - A node of an earlier release gets no call, unless the client is made by [`Client::at_any_release`].
 //! - [`Client::ingest_file`] ends only with a receipt that was verified against the very bytes that were read. It
 //!   resumes after a broken connection, a dead node or its own death, and never sends again what is committed.
 //! - [`Client::copy_out`] never leaves a wrong file under a final name, and resumes without spending a second use.
@@ -26,7 +27,6 @@ mod idempotency;
 mod inspection;
 mod login;
 mod login_token;
-mod replacing;
 mod signed_call;
 mod twin_request;
 

@@ -108,7 +108,7 @@ impl RangeReader {
             length_bytes: self.left.end - self.left.start,
             with_progress: true,
         };
-        rpc::footage::open_read_stream(endpoint.channel.clone(), self.client.wrap_with_release_and_login(request)).await
+        rpc::footage::open_read_stream(endpoint.channel.clone(), self.client.wrap_with_login(request)).await
     }
 
     fn accept_piece(&mut self, message: ReadResponse) -> Result<Bytes, ClientError> {

@@ -98,7 +98,6 @@ pub(crate) struct State {
     pub(crate) refuse: Option<Reason>,
     /// This call is never answered.
     pub(crate) silent: Option<Silent>,
-    pub(crate) offers_batches: bool,
     /// Batches are stored, and then answered with an error.
     pub(crate) loses_batch_answers: bool,
     /// The number of originals in each batch.
@@ -140,14 +139,6 @@ pub(crate) struct Upload {
 pub(crate) struct Fake(Arc<Mutex<State>>);
 
 impl Fake {
-    fn response_with_batch_header<T>(&self, answer: T) -> Response<T> {
-        let mut response = Response::new(answer);
-        if self.lock_state().offers_batches {
-            response.metadata_mut().insert(strongroom_proto::BATCHES_HEADER, 1.into());
-        }
-        response
-    }
-
     pub(crate) fn lock_state(&self) -> MutexGuard<'_, State> {
         self.0.lock().expect("unpoisoned")
     }
@@ -287,7 +278,7 @@ impl IngestService for Fake {
         let item = [99; 16];
         let upload = Upload { item, bytes: request.data.to_vec(), sealed: true };
         self.lock_state().uploads.insert(request.idempotency_key, upload);
-        Ok(self.response_with_batch_header(IngestOriginalResponse {
+        Ok(Response::new(IngestOriginalResponse {
             item_id: Bytes::copy_from_slice(&item),
             blake3: Bytes::copy_from_slice(blake3::hash(&request.data).as_bytes()),
             sha256: Bytes::copy_from_slice(&Sha256::digest(&request.data)),
@@ -314,7 +305,7 @@ impl IngestService for Fake {
         if self.lock_state().loses_batch_answers {
             return Err(refusal_status(Reason::Internal));
         }
-        Ok(self.response_with_batch_header(IngestOriginalsResponse { outcomes }))
+        Ok(Response::new(IngestOriginalsResponse { outcomes }))
     }
 
     async fn fetch_receipt(
@@ -492,7 +483,7 @@ impl AccessService for Fake {
         &self,
         _: Request<strongroom_proto::access::ListReceiptsRequest>,
     ) -> Result<Response<strongroom_proto::access::ListReceiptsResponse>, Status> {
-        Err(Status::unimplemented("like a released node, this one puts the receipts into its first answer"))
+        Err(Status::unimplemented("this node puts the receipts into its first answer"))
     }
 
     async fn end_session(&self, request: Request<EndSessionRequest>) -> Result<Response<EndSessionResponse>, Status> {

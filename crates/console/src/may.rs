@@ -86,7 +86,7 @@ pub(crate) async fn fetch_card_visibility(v: &PageRequest, item_ids: &[Bytes]) -
     };
     let room = PICTURES_UNDER_REQUEST_MAX.saturating_sub(v.lock_notes().sights.iter().filter(is_other_picture).count());
     let previews: Vec<_> = requested.take(room).map(|(item, _)| preview(item)).collect();
-    // A node of an earlier release goes by roles alone, and would then refuse the picture in the person's name.
+    // After a partial verdict, the cluster might still refuse the picture in the person's name.
     let mut pictures =
         fetch_wire_verdicts(v, &previews).await?.into_iter().map(|verdict| verdict.allowed && !verdict.partial);
     let sight = |view| match view {
@@ -132,24 +132,13 @@ pub(crate) async fn fetch_verdicts(v: &PageRequest, actions: Vec<Action>) -> Res
 async fn fetch_wire_verdicts(v: &PageRequest, actions: &[Action]) -> Result<Vec<Verdict>, Stop> {
     let mut verdicts = Vec::new();
     while let Some(actions) = actions.get(verdicts.len()..).and_then(|rest| rest.chunks(ACTIONS_MAX).next()) {
-        match v.call_cluster(CheckActionsRequest { actions: actions.to_vec() }).await {
-            Ok(answer) if answer.verdicts.is_empty() => {
-                return Err(v.invalid_input_error(v.translate("may-not-checked")));
-            }
-            Ok(answer) => verdicts.extend(answer.verdicts),
-            // A node of an earlier release cannot say. It still decides each action when that is taken.
-            Err(Stop::Failed(error)) if error.is_refused_for(Reason::NoSuchAct) => {
-                verdicts.extend(actions.iter().map(assumed_allowed_verdict))
-            }
-            Err(stop) => return Err(stop),
+        let answer = v.call_cluster(CheckActionsRequest { actions: actions.to_vec() }).await?;
+        if answer.verdicts.is_empty() {
+            return Err(v.invalid_input_error(v.translate("may-not-checked")));
         }
+        verdicts.extend(answer.verdicts);
     }
     Ok(verdicts)
-}
-
-fn assumed_allowed_verdict(action: &Action) -> Verdict {
-    let request_id = if action.act == Act::ViewBegin.name() { action.object_id.clone() } else { String::new() };
-    Verdict { allowed: true, partial: true, request_id, ..Verdict::default() }
 }
 
 /// The action that an address stands for. None if it only shows something, or goes on with what the cluster has granted.

@@ -100,16 +100,16 @@ impl Sessions {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Takes the cluster's idle timeout, and returns the one in force. A node of an earlier release names 0. A shorter
+    /// Takes the cluster's idle timeout, and returns the one in force. A shorter
     /// timeout also reaches logins that are idle already, and a longer one opens none again.
     pub(crate) fn update_idle_timeout(&self, minutes: u64) -> Duration {
         let mut remembered = self.lock();
-        let named = u32::try_from(minutes).ok().filter(|minutes| *minutes > 0).map(|it| Duration::from_secs(60) * it);
-        if let Some(idle) = named.filter(|idle| remembered.idle != Some(*idle)) {
+        let idle = Duration::from_secs(60) * u32::try_from(minutes).unwrap_or(u32::MAX);
+        if remembered.idle != Some(idle) {
             remembered.logins.values_mut().for_each(|login| login.end = login.end.min(login.last_request + idle));
-            remembered.idle = named;
+            remembered.idle = Some(idle);
         }
-        remembered.idle.unwrap_or(IDLE_DEFAULT)
+        idle
     }
 
     /// Notes a request. False if the login has ended here.
@@ -233,10 +233,10 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_login_ends_after_the_idle_timeout_and_stays_ended() {
-        for (setting, limit) in [(0, 30), (5, 5), (120, 120)] {
+        for limit in [5, 30, 120] {
             let sessions = Sessions::default();
             let token = LoginToken::generate();
-            sessions.update_idle_timeout(setting);
+            sessions.update_idle_timeout(limit);
             for (silent_minutes, is_open) in
                 [(0, true), (limit - 1, true), (limit - 1, true), (limit, false), (0, false)]
             {
@@ -245,7 +245,7 @@ mod tests {
                     tokio::time::advance(Duration::from_secs(60)).await;
                 }
                 let is_heard = sessions.refresh_login_if_open(&token, Sender::Person);
-                assert_eq!((is_heard, sessions.ended_logins().is_empty()), (is_open, is_open), "{setting} minutes");
+                assert_eq!((is_heard, sessions.ended_logins().is_empty()), (is_open, is_open), "{limit} minutes");
             }
         }
     }

@@ -226,11 +226,7 @@ impl Workshop {
         if held.is_empty() && register.is_known_to_have_no_copies() {
             return Ok(());
         }
-        let ordered = match Box::pin(register.report_changes(console, held)).await {
-            Err(error) if holder::is_unsupported_by_cluster(&error) => Vec::new(),
-            ordered => ordered?,
-        };
-        for copy in ordered {
+        for copy in Box::pin(register.report_changes(console, held)).await? {
             match copy.order() {
                 Order::Erase => {
                     let with_it =

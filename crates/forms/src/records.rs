@@ -106,11 +106,7 @@ impl<'a> Reader<'a> {
         if shown.is_none_or(|request| request.uses == 0) {
             return Ok(Vec::new());
         }
-        let mut packages =
-            self.list_all(ListPackagesRequest { request_id: request_id.clone(), ..Default::default() }).await?;
-        // A node of an earlier release lists all.
-        packages.retain(|package| package.request_id == request_id);
-        Ok(packages)
+        self.list_all(ListPackagesRequest { request_id, ..Default::default() }).await
     }
 
     pub(crate) async fn load_unit_profile(&mut self, unit: &str) -> Result<Arc<Profile>, FormError> {

@@ -23,7 +23,7 @@ pub fn monthly_sums_request(month: Month, unit: &str) -> ListFiguresRequest {
     ListFiguresRequest { unit_id: unit.to_owned(), from_unix_ms, to_unix_ms, summed: true, ..Default::default() }
 }
 
-/// How many things an entry stands for. A node of an earlier release does not sum them.
+/// How many things an entry stands for. Only a sum has a count.
 pub fn count_of_entry(entry: &Counted) -> u64 {
     entry.count.unwrap_or(1)
 }

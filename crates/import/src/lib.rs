@@ -85,9 +85,7 @@ pub async fn plan_rows(
     let mut rows: Vec<_> = futures::stream::iter(lookups).buffered(LOOKUPS_AT_ONCE).try_collect().await?;
     let note = join_messages(note, converted_cases_warning(&rows));
     for some in rows.chunks_mut(REHEARSED_AT_ONCE) {
-        if !Box::pin(rehearse_and_mark_bad_rows(client, some)).await? {
-            return Ok(Plan { rows, note: join_messages(note, Some(msg!("plan-not-rehearsed"))), unknown });
-        }
+        Box::pin(rehearse_and_mark_bad_rows(client, some)).await?;
     }
     Ok(Plan { rows, note, unknown })
 }
@@ -108,8 +106,8 @@ fn join_messages(one: Option<Message>, other: Option<Message>) -> Option<Message
     }
 }
 
-/// Gives each new row the refusal that its calls would meet. False if the cluster cannot tell.
-async fn rehearse_and_mark_bad_rows(client: &Client, rows: &mut [Row]) -> Result<bool, ClientError> {
+/// Gives each new row the refusal that its calls would meet.
+async fn rehearse_and_mark_bad_rows(client: &Client, rows: &mut [Row]) -> Result<(), ClientError> {
     let mut calls = Vec::new();
     for row in &*rows {
         let State::New(entry) = &row.state else { continue };
@@ -123,10 +121,11 @@ async fn rehearse_and_mark_bad_rows(client: &Client, rows: &mut [Row]) -> Result
         calls.extend(entry.issue_device_request().map(Call::IssueDevice));
     }
     if calls.is_empty() {
-        return Ok(true);
+        return Ok(());
     }
-    let Some(refusals) = rehearsal::predict_refusals(client, calls).await? else { return Ok(false) };
-    let mut problems = refusals.iter().map(|refusal| refusal.as_ref().map(refusal_text_with_remedy));
+    let outcomes = rehearsal::rehearse_calls(client, calls).await?.outcomes;
+    let mut problems =
+        outcomes.iter().map(|outcome| rehearsal::refusal_from_outcome(outcome).as_ref().map(refusal_text_with_remedy));
     for row in rows {
         let State::New(entry) = &row.state else { continue };
         let problem = problems.next().flatten();
@@ -137,7 +136,7 @@ async fn rehearse_and_mark_bad_rows(client: &Client, rows: &mut [Row]) -> Result
             row.state = State::Bad(problem);
         }
     }
-    Ok(true)
+    Ok(())
 }
 
 /// The next new people that one signature registers; none where there are no more.

@@ -5,21 +5,10 @@ use strongroom_proto::plan::{RehearseRequest, RehearseResponse, Step, StepOutcom
 use strongroom_proto::typed;
 use strongroom_types::{Cite, Reason, Refusal};
 
-/// The refusal that each call would meet after those before it. None if the node's release cannot tell.
-pub(crate) async fn predict_refusals(
-    client: &Client,
-    calls: Vec<Call>,
-) -> Result<Option<Vec<Option<Refusal>>>, ClientError> {
-    Ok(rehearse_calls(client, calls).await?.map(|answer| answer.outcomes.iter().map(refusal_from_outcome).collect()))
-}
-
-/// As [`predict_refusals`], with the whole answer.
-pub(crate) async fn rehearse_calls(client: &Client, calls: Vec<Call>) -> Result<Option<RehearseResponse>, ClientError> {
+/// What each call would meet after those before it.
+pub(crate) async fn rehearse_calls(client: &Client, calls: Vec<Call>) -> Result<RehearseResponse, ClientError> {
     let steps = calls.into_iter().map(|call| Step { call: Some(call) }).collect();
-    match Box::pin(client.ask(RehearseRequest { steps })).await {
-        Err(error) if error.is_refused_for(Reason::NoSuchAct) => Ok(None),
-        answer => answer.map(Some),
-    }
+    Box::pin(client.ask(RehearseRequest { steps })).await
 }
 
 pub(crate) fn refusal_from_outcome(outcome: &StepOutcome) -> Option<Refusal> {

@@ -65,10 +65,8 @@ use std::sync::Arc;
 
 use axum::{Router, http::HeaderValue, middleware, response::Response};
 use strongroom_custody::base::rules::Rules;
-use strongroom_proto::handshake::{RELEASE_HEADER, RULES_HEADER, Release};
-use strongroom_proto::{
-    BATCHES_HEADER, COMMENTED_DESCRIPTORS, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER, add_client_services,
-};
+use strongroom_proto::handshake::{self, RULES_HEADER};
+use strongroom_proto::{COMMENTED_DESCRIPTORS, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER, add_client_services};
 use strongroom_topology::{NodeRow, NodeState};
 use strongroom_types::limits;
 use tonic::service::Routes;
@@ -105,7 +103,7 @@ pub(crate) fn build_client_routes<H: Health>(edge: Edge, health: HealthServer<H>
     Ok(Routes::from(router).prepare())
 }
 
-/// Adds the headers that list the nodes' addresses, mark a trial cluster, offer batches, and name the release and the rules.
+/// Adds the headers that list the nodes' addresses, mark a trial cluster, and name the release and the rules.
 fn with_cluster_headers(node: &Node, mut response: Response) -> Response {
     let headers = response.headers_mut();
     if node.genesis.create.cluster.trial {
@@ -113,10 +111,7 @@ fn with_cluster_headers(node: &Node, mut response: Response) -> Response {
     }
     let view = node.metastore.local_view();
     let rows = view.rows();
-    if ingest::all_nodes_support_batches(&*rows) {
-        headers.insert(BATCHES_HEADER, HeaderValue::from_static("1"));
-    }
-    headers.insert(RELEASE_HEADER, HeaderValue::from_str(&Release::OWN.to_string()).expect("it is ASCII"));
+    handshake::name_own_release(headers);
     if let Ok(rules) = Rules::read(&*rows) {
         headers.insert(RULES_HEADER, rules.0.into());
     }

@@ -14,8 +14,8 @@ use prost::Message;
 use prost_types::FileDescriptorSet;
 use strongroom_net::listen::PeerIdentity;
 use strongroom_profile::act::Act;
-use strongroom_proto::{DESCRIPTORS, status};
-use strongroom_types::{Reason, Refusal, Rule, msg};
+use strongroom_proto::{DESCRIPTORS, handshake, status};
+use strongroom_types::{Joint, Reason, Refusal, Rule, msg};
 use tracing::Instrument;
 
 use crate::{bodies, edge::Edge, metrics, refusals::AtEdge};
@@ -24,6 +24,10 @@ use crate::{bodies, edge::Edge, metrics, refusals::AtEdge};
 const OURS: &str = "/strongroom.";
 /// The package prefix of the peer services, which are not on the client port.
 const PEERS: &str = "strongroom.peer.";
+
+/// Calls that an earlier release offered. Whoever makes one has not tried to delete anything.
+const REMOVED: [&str; 2] =
+    ["/strongroom.cluster.v1.ClusterService/HoldRules", "/strongroom.cluster.v1.ClusterService/CommitRules"];
 
 /// Whether a call's request is unary or a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,7 +57,9 @@ pub(crate) async fn refuse_unknown_call_or_caller(State(edge): State<Edge>, requ
     }
     let refusal = no_such_call_refusal(path);
     metrics::count_refusal(refusal.reason);
-    if let Some(caller) = request.extensions().get::<PeerIdentity>() {
+    if refusal.reason == Reason::NoSuchAct
+        && let Some(caller) = request.extensions().get::<PeerIdentity>()
+    {
         record_unknown_call(&edge, caller, path, &refusal).await;
     }
     status::from_refusal(&refusal).into_http()
@@ -75,11 +81,15 @@ async fn record_unknown_call(edge: &Edge, caller: &PeerIdentity, path: &str, ref
 
 fn no_such_call_refusal(path: &str) -> Refusal {
     let call: String = path.chars().take(200).collect();
+    let install = handshake::hint_to_install_own_release();
+    if REMOVED.contains(&path) {
+        return Refusal { remedy: install, ..Refusal::invalid(msg!("call-removed", call)) };
+    }
     Refusal::new(
         Reason::NoSuchAct,
         Rule::G2,
         msg!("original-mutation-call-unsupported", call),
-        msg!("hint-use-disposal-process"),
+        Joint::Semicolon.join([msg!("hint-use-disposal-process"), install]),
     )
 }
 
@@ -105,6 +115,16 @@ fn known_methods() -> &'static HashMap<String, Sends> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_call_that_no_release_had_counts_as_an_attempt_to_delete() {
+        let removed = no_such_call_refusal(REMOVED[0]);
+        let unknown = no_such_call_refusal("/strongroom.catalog.v1.CatalogService/DeleteItem");
+        assert_eq!([removed.reason, unknown.reason], [Reason::InvalidArgument, Reason::NoSuchAct]);
+        for refusal in [removed, unknown] {
+            assert!(refusal.remedy.render_english().contains(&handshake::Release::OWN.to_string()), "{refusal:?}");
+        }
+    }
 
     /// RustFS #4293: there is no other path.
     #[test]

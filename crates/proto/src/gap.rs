@@ -23,22 +23,10 @@ pub enum AnswerGap {
     OlderEntries,
     /// Not all items can be found by their digest yet.
     Digests,
-    /// A node before 0.3.0 does not count all figures. Only the client can tell.
-    NewerFigures,
-    /// The node leaves empty what its release lacks. Only the client can tell.
-    EarlierNode,
 }
 
 impl AnswerGap {
-    const ALL: [Self; 7] = [
-        Self::GrantsStay,
-        Self::SingleItems,
-        Self::Recordings,
-        Self::OlderEntries,
-        Self::Digests,
-        Self::NewerFigures,
-        Self::EarlierNode,
-    ];
+    const ALL: [Self; 5] = [Self::GrantsStay, Self::SingleItems, Self::Recordings, Self::OlderEntries, Self::Digests];
 
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -48,8 +36,6 @@ impl AnswerGap {
             Self::Recordings => "recordings",
             Self::OlderEntries => "older-entries",
             Self::Digests => "digests",
-            Self::NewerFigures => "newer-figures",
-            Self::EarlierNode => "earlier-node",
         }
     }
 
@@ -60,8 +46,6 @@ impl AnswerGap {
             Self::Recordings => msg!("incomplete-recordings"),
             Self::OlderEntries => msg!("incomplete-older-entries"),
             Self::Digests => msg!("incomplete-digests"),
-            Self::NewerFigures => msg!("incomplete-newer-figures"),
-            Self::EarlierNode => msg!("incomplete-earlier-node"),
         }
     }
 }
@@ -75,10 +59,6 @@ impl AnswerGaps {
         let Some(names) = headers.get(HEADER).and_then(|names| names.to_str().ok()) else { return };
         let gaps = names.split(',').map(|name| AnswerGap::ALL.into_iter().find(|gap| gap.name() == name));
         self.0.lock().unwrap_or_else(PoisonError::into_inner).extend(gaps);
-    }
-
-    pub fn add(&self, gap: AnswerGap) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(Some(gap));
     }
 
     /// One for each gap that was noted.

@@ -102,9 +102,6 @@ pub const TRIAL_HEADER: &str = "strongroom-trial";
 pub const NODES_HEADER: &str = "strongroom-nodes";
 /// Metadata of every answer: the nodes that take uploads now, each as its address, a space and its district in hexadecimal, joined by commas.
 pub const GATEWAYS_HEADER: &str = "strongroom-gateways";
-/// Header of every answer once all nodes know `IngestOriginals`. A client must not just try that call: an older node
-/// records an unknown call as an attempt to delete.
-pub const BATCHES_HEADER: &str = "strongroom-batches";
 
 /// Metadata of a call that decides something: the caller's time (milliseconds since 1970, eight bytes, big-endian), then their
 /// signature over the [`strongroom_types::DecisionText`] of that time by the key of their certificate.

@@ -35,11 +35,7 @@ use tonic::{
 };
 use tonic_prost::{ProstCodec, ProstEncoder};
 
-use crate::{
-    handshake::{self, Release},
-    shape::Shape,
-    status,
-};
+use crate::{handshake, shape::Shape, status};
 
 /// How the paths of the calls between nodes begin.
 const PEERS: &str = "/strongroom.peer.";
@@ -51,7 +47,6 @@ pub trait Call: Message + Default + 'static {
     /// Path of its method.
     const PATH: &'static str;
     const SHAPE: &'static Shape;
-    const ANSWER_SHAPE: &'static Shape;
 
     /// The key by which a request that changes something is known when it comes again; none where it changes nothing.
     fn idempotency_key(&mut self) -> Option<&mut String> {
@@ -140,7 +135,8 @@ pub fn decode<M: Message + Default>(bytes: Bytes) -> Result<M, Status> {
     M::decode(bytes).map_err(|error| Status::internal(error.to_string()))
 }
 
-/// A request as a node reads it. Nodes of two releases work together, and must pass over each other's newer fields.
+/// A request as a node reads it. Nodes of two releases with the same rules work together, and must
+/// pass over each other's newer fields.
 fn decode_and_check_request<Q: Call>(bytes: Bytes) -> Result<Q, Status> {
     let encoded = bytes.clone();
     let request = decode(bytes)?;
@@ -344,20 +340,12 @@ pub fn unary<T: Send + Sync + 'static, Q: Call>(
         let handlers = Arc::clone(&handlers);
         Box::pin(async move {
             let (metadata, extensions, message) = request.into_parts();
-            let caller = Release::from_headers(&metadata).map_err(|refusal| status::from_refusal(&refusal))?;
             let answer =
                 answer(handlers, Request::from_parts(metadata, extensions, decode_and_check_request(message)?)).await?;
-            Ok(answer.map(|message| outgoing_answer_for_release::<Q>(message, caller.unwrap_or(Release::UNSAID))))
+            Ok(answer.map(|message| Box::new(message) as Outgoing))
         })
     });
     (Q::PATH, Arc::new(move |request| serve_encoded_unary(Arc::clone(&encoding), request)))
-}
-
-fn outgoing_answer_for_release<Q: Call>(answer: Q::Answer, caller: Release) -> Outgoing {
-    if Q::PATH.starts_with(PEERS) || handshake::needs_no_downgrade(caller) {
-        return Box::new(answer);
-    }
-    Box::new(Written(handshake::downgrade_answer_for_caller(Q::ANSWER_SHAPE, &answer.encode_to_vec(), caller).into()))
 }
 
 fn serve_encoded_unary(
@@ -466,7 +454,6 @@ mod tests {
         type Answer = ();
         const PATH: &'static str = "/test";
         const SHAPE: &'static Shape = &Shape { name: "Empty", fields: &[] };
-        const ANSWER_SHAPE: &'static Shape = Self::SHAPE;
     }
 
     /// The data of a request, and whether its client ended it.

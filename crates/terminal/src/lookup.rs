@@ -101,8 +101,7 @@ fn connect_and_find_items(line: &[OsString], name: &str) -> Result<Option<Vec<It
 async fn find_items_by_name(client: &Client, name: &str) -> Option<Vec<Item>> {
     let is_number = name.len() >= DIGITS_MIN && name.bytes().all(|digit| digit.is_ascii_hexdigit());
     let begins = |item: &Item| is_number && hex::encode(&item.item_id).starts_with(&name.to_lowercase());
-    // A node of an earlier release knows only `text`.
-    let found = client.list(request!(ListItemsRequest { name, text: name }), FOUND_MAX).await.ok();
+    let found = client.list(request!(ListItemsRequest { name }), FOUND_MAX).await.ok();
     // Among those that were not looked at, another may be called the same: then the name is not enough.
     let mut found = found.filter(|found| !found.is_cut)?.rows;
     found.retain(|item| begins(item) || item.file_name == name);

@@ -248,8 +248,7 @@ impl Activity {
                 let reports = fetch_rows_warning_if_cut(globals, &client, request, list.limit).await?;
                 let request = request!(ListLateRequest { unit_id: list.unit, unlabelled: true });
                 let mut alone = fetch_rows_warning_if_cut(globals, &client, request, list.limit).await?;
-                // A node of an earlier release answers with late activities.
-                alone.retain(|it| it.activity_id.is_empty() && (list.person.is_empty() || it.officers == list.person));
+                alone.retain(|it| list.person.is_empty() || it.officers == list.person);
                 return shown::print_overdue_duties(globals, &reports, &alone);
             }
             Self::Late { month, unit, limit } => {

@@ -146,7 +146,7 @@ impl Case {
                     if activity.is_some() { items.read_allowing_none()? } else { items.read_at_least_one()? };
                 if let Some(activity) = activity {
                     let request = ShowActivityRequest { activity_id: activity.to_string() };
-                    // The report ends at 1,000 items, and the list of an earlier release lacks those that were attached later.
+                    // The report ends at 1,000 items, and the list has only those of the caller's units.
                     let reported = client.ask(request).await?.report.unwrap_or_default().items;
                     let reported =
                         reported.iter().filter(|item| item.detached_because.is_empty()).map(|item| &item.item_id);

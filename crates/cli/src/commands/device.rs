@@ -337,8 +337,7 @@ impl Device {
                     device_id: &device,
                     offset_ms: offset_ms.unwrap_or(0),
                     clock_unmeasured: offset_ms.is_none(),
-                    // An earlier release refuses this, and would otherwise record an offset of 0.
-                    against: if offset_ms.is_some() { against } else { String::new() },
+                    against,
                     battery_percent: battery,
                     free_bytes,
                     un_ingested,

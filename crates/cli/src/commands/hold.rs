@@ -126,7 +126,6 @@ async fn show(globals: &Globals, client: &Client, hold: HoldId) -> Result<(), Fa
     let names = ItemNames::fetch(globals, client, covered).await;
     globals.output().print_json_or_text(&json::message_to_json(&hold), |page| {
         page.write_fields(hold_fields(&hold));
-        // An earlier release does not say.
         let Some(coverage) = &hold.coverage else { return };
         page.write_table_if_any(&coverage.widenings, &widenings);
         page.write_line("");

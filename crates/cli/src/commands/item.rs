@@ -198,7 +198,6 @@ impl Item {
             }
             Self::Restrict { item, kind, reason } => {
                 let request = request!(RestrictItemRequest { item_id: item, kind, reason });
-                client.refuse_restriction_downgrade(&request).await?;
                 let answer = client.ask(request).await?;
                 return globals.output().print_json_or_text(&cells::json_with_extra_key(&answer, "item", item.to_string()), |page| {
                     page.write_fields(
@@ -230,7 +229,6 @@ impl Item {
                     true => request!(ClassifyItemRequest { item_id: item, lifted_class: class, basis }),
                     false => request!(ClassifyItemRequest { item_id: item, class, basis }),
                 };
-                client.refuse_secret_class_downgrade(&request).await?;
                 (item, effect::preview_and_call_unsigned(globals, &client, request).await?.record_seq)
             }
             Self::ReleaseQuarantine { item, reason } => {

@@ -355,17 +355,6 @@ mod tests {
     }
 
     #[test]
-    fn a_caller_that_names_no_release_gets_only_the_figures_of_the_last_such_release() {
-        use strongroom_proto::handshake::{NEWER_FIGURES, Release};
-
-        let is_withheld = |figure: &&Figure| {
-            NEWER_FIGURES.iter().any(|(newer, since)| *newer == figure.name() && Release::UNSAID < *since)
-        };
-        assert_eq!(Figure::ALL.iter().filter(|it| !is_withheld(it)).count(), 28, "add the figure to NEWER_FIGURES");
-        assert!(NEWER_FIGURES.iter().all(|(newer, _)| Figure::from_name(newer).is_some()));
-    }
-
-    #[test]
     fn a_unit_without_anything_late_is_told_so_and_a_person_only_what_is_theirs() {
         let counted = [
             sample_count("gaps", "9:00 – 9:20", "li"),

@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use strongroom_net::channel::{is_connection_failure, tls_error_text};
-use strongroom_proto::status;
+use strongroom_proto::{handshake::Release, status};
 use strongroom_types::{Message, Reason};
 use tokio::time::Instant;
 use tonic::{Code, Status};
+
+use super::handshake::EarlierRelease;
 
 /// Whether and how to retry after a failed attempt.
 #[derive(Debug, PartialEq, Eq)]
@@ -16,6 +18,8 @@ pub(super) enum Verdict {
     Final,
     /// A certificate is not good.
     NotTrusted(Message),
+    /// The node runs this earlier release; another one may not.
+    EarlierRelease(Option<Release>),
     /// The node did not answer; another one may.
     Elsewhere,
     /// The cluster asks to try again.
@@ -26,6 +30,10 @@ impl Verdict {
     pub(super) fn from_status(status: &Status) -> Self {
         if let Some(detail) = tls_error_text(status) {
             return Self::NotTrusted(Message::english_prose(detail));
+        }
+        if let Some(EarlierRelease(release)) = std::error::Error::source(status).and_then(|cause| cause.downcast_ref())
+        {
+            return Self::EarlierRelease(*release);
         }
         // A node that answers `UNAVAILABLE` with a reason of ours is there.
         let local = std::error::Error::source(status).is_some() || status.details().is_empty();
@@ -48,7 +56,7 @@ pub(crate) struct Attempts {
     next_pause: Duration,
     /// No pause is longer. It is set higher for attempts that cost the cluster something.
     pub(crate) pause_longest: Duration,
-    /// Nodes whose certificate was not good, or that took ours for that.
+    /// Nodes whose certificate was not good, that took ours for that, or that run an earlier release.
     pub(super) distrusted: BTreeSet<String>,
     /// The last answer that asked to try again, and when it came.
     pub(super) put_off: Option<(Instant, Status)>,

@@ -40,8 +40,7 @@ impl Client {
         send.try_send(outgoing_message(Sent::Header(UploadHeader { item_id: item.into() })))
             .expect("a new channel has room");
         let relayed = async {
-            let mut answers =
-                with_timeout(wire::open_upload_stream(channel, self.wrap_with_release_and_login(requests))).await??;
+            let mut answers = with_timeout(wire::open_upload_stream(channel, self.wrap_with_login(requests))).await??;
             let Told::Accepted(accepted) = next_answer(&mut answers).await? else { return Err(ended_early_status()) };
             if !forward_pieces(rest, accepted.offset_bytes, pieces, send).await? {
                 return Ok(false);

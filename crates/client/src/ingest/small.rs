@@ -34,7 +34,7 @@ impl Ingest<'_> {
         self.check_digest_in_response(self.ask_through_outages(progress, request).await?)
     }
 
-    /// Like [`Self::ingest_unbatched`], but in a batch if the cluster and the line allow one.
+    /// Like [`Self::ingest_unbatched`], but in a batch if the line allows one.
     pub(super) async fn ingest_batched_if_possible(
         &self,
         batches: &Arc<Batches>,
@@ -82,10 +82,7 @@ impl Ingest<'_> {
         let job = Ingest { options, ..self.clone() };
         let flight = batches.begin_measurement();
         let done = Box::pin(job.ingest_unbatched(name, progress)).await;
-        batches.end_measurement(
-            &flight,
-            (done.is_ok() && self.client.cluster_accepts_batches()).then(|| size_with_overhead(size_bytes)),
-        );
+        batches.end_measurement(&flight, done.is_ok().then(|| size_with_overhead(size_bytes)));
         done
     }
 

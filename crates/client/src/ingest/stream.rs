@@ -173,8 +173,7 @@ impl Ingest<'_> {
         let channel = self.client.upload_channel(endpoint)?;
         course.attempts.pause_longest = PAUSE_LONGEST;
         let begun = tokio::time::timeout(ACCEPT_MAX.min(course.attempts.attempt_time_left()), async {
-            let mut answers =
-                wire::open_upload_stream(channel, self.client.wrap_with_release_and_login(requests)).await?;
+            let mut answers = wire::open_upload_stream(channel, self.client.wrap_with_login(requests)).await?;
             let first = answers.message().await?;
             Ok::<_, Status>((answers, first))
         });

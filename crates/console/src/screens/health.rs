@@ -38,7 +38,6 @@ async fn show_health(v: &PageRequest) -> Answer {
     let repair = v.call_cluster(ShowRepairRequest {}).await?;
     let day = v.call_cluster(ListSamplesRequest { span_ms: DAY_MS }).await?.samples;
     let year = v.call_cluster(ListSamplesRequest { span_ms: 365 * DAY_MS }).await?.samples;
-    // A node of an earlier release does not know this call.
     let listed = v.call_cluster(ListArchivesRequest::default()).await.ok();
     let work = lines::background_work_section(v).await;
     let verdict = fetch_availability_summary_html(v, &status).await?;

@@ -353,10 +353,7 @@ async fn fetch_packages(v: &PageRequest, request: &Request) -> Result<Vec<packag
         return Ok(Vec::new());
     }
     let asked = ListPackagesRequest { request_id: request.request_id.clone(), ..Default::default() };
-    let mut packages = Box::pin(v.client.list(asked, strongroom_types::limits::PAGE_ROWS_MAX)).await?.rows;
-    // A node of an earlier release lists all.
-    packages.retain(|one| one.request_id == request.request_id);
-    Ok(packages)
+    Ok(Box::pin(v.client.list(asked, strongroom_types::limits::PAGE_ROWS_MAX)).await?.rows)
 }
 
 fn package_folder_for_request(v: &PageRequest) -> Result<PathBuf, Stop> {

@@ -6,7 +6,7 @@ use maud::{Html, html};
 use strongroom_i18n::columns;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::search::{CountItemsRequest, CountItemsResponse, Hit, SearchItemsRequest, SearchItemsResponse};
-use strongroom_types::{Reason, UnixMillis};
+use strongroom_types::UnixMillis;
 
 use super::films::{Film, Films};
 use crate::handler::routes;
@@ -47,10 +47,12 @@ async fn show_search(v: &PageRequest) -> Answer {
     let around = to.filter(|to| *to > now || now - to >= i64::from(BAR_DAYS - 1) * DAY_MS).map(|to| to - 1);
     let last_day_unix_ms = if v.has_param("bars") { Some(v.parse_instant("bars")?) } else { around };
     let matching = ["q", "mark"].into_iter().chain(FURTHER).any(|name| v.has_param(name)).then(|| request.clone());
-    let days = fetch_day_counts(
-        v,
-        CountItemsRequest { unit_id: request.unit_id.clone(), last_day_unix_ms, days: BAR_DAYS, matching },
-    );
+    let days = v.call_cluster(CountItemsRequest {
+        unit_id: request.unit_id.clone(),
+        last_day_unix_ms,
+        days: BAR_DAYS,
+        matching,
+    });
     let (found, days) = futures::future::try_join(fetch_first_hits(v, request), days).await?;
     let count = parts::format_count(found.count);
     let count = if found.count_is_exact {
@@ -74,14 +76,6 @@ async fn show_search(v: &PageRequest) -> Answer {
         }
         (results)
     })
-}
-
-/// A node of an earlier release cannot count what a search finds, and the page then has no bars.
-async fn fetch_day_counts(v: &PageRequest, request: CountItemsRequest) -> Result<CountItemsResponse, Stop> {
-    match v.call_cluster(request).await {
-        Err(Stop::Failed(error)) if error.is_refused_for(Reason::NoSuchAct) => Ok(CountItemsResponse::default()),
-        counted => counted,
-    }
 }
 
 fn request_from_form(v: &PageRequest) -> Result<SearchItemsRequest, Stop> {

@@ -22,7 +22,6 @@ use strongroom_proto::device::ShowDeviceRequest;
 use strongroom_proto::ingest::{Derivation, FetchReceiptRequest, OpenUploadRequest, OriginalDescription, SealRequest};
 use strongroom_proto::search::ListUploadsRequest;
 use strongroom_types::media_facts::Finding;
-use strongroom_types::states::DevicePlace;
 use strongroom_types::{DeviceId, ItemId, MediaType, Reason, Role, Sha256Digest};
 
 use crate::form::{Choices, Field};
@@ -239,8 +238,7 @@ async fn refuse_sealed_camera(v: &PageRequest) -> Result<(), Stop> {
         }
         shown => shown?.device.unwrap_or_default(),
     };
-    // A node of an earlier release tells only the place.
-    if device.under_seal || device.place() == Some(DevicePlace::Sealed) {
+    if device.under_seal {
         return Err(v.invalid_input_error(v.translate("upload-camera-sealed")));
     }
     Ok(())

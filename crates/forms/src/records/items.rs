@@ -8,7 +8,6 @@ use strongroom_profile::words::{DISOWNED, DISOWNED_NOTE, NAME_SEPARATORS, NOT_SH
 use strongroom_proto::ingest::MediaFacts;
 use strongroom_proto::{
     activity::{Activity, ActivityReport, ShowActivityRequest},
-    admin::{Device, ListDevicesRequest},
     case::{Case, ListCaseItemsRequest, ShowCaseRequest},
     catalog::{Item, ShowItemRequest},
     convert,
@@ -55,7 +54,6 @@ pub(crate) async fn fetch_request_facts(reader: &mut Reader<'_>, request: &Reque
     add_cases_of_hidden_items(reader, &mut hits).await?;
     let unit = hits.first().and_then(|hit| hit.item.as_ref()).map_or(&request.unit_id, |item| &item.unit_id);
     let mut facts = reader.new_facts_for_unit(unit, &request.request_id).await?;
-    // A node of an earlier release does not name the unit of items that are gone.
     let department = if unit.is_empty() { "不明".to_owned() } else { reader.unit_name(unit) };
     let mut reviewed = None;
     if let [case] = common_cases(&hits)[..] {
@@ -181,7 +179,7 @@ pub(super) async fn find_hit(reader: &Reader<'_>, id: &Bytes) -> Result<Option<H
 
 /// The cells of one item that is [`find_hit`], without those of its activity.
 pub(super) async fn fetch_item_cells(reader: &Reader<'_>, id: &Bytes) -> Result<Option<FieldValues>, FormError> {
-    Ok(find_hit(reader, id).await?.and_then(|hit| Some(build_item_row(reader, &hit, hit.item.as_ref()?, None))))
+    Ok(find_hit(reader, id).await?.and_then(|hit| Some(build_item_row(reader, &hit, hit.item.as_ref()?))))
 }
 
 /// An item inside a sentence.
@@ -222,11 +220,6 @@ fn describe_recorder(item: &Item, officers: &[&str]) -> String {
         labelled if by.is_empty() || labelled == by => labelled.to_owned(),
         labelled => format!("{labelled}（据标注；登记为{by}）"),
     }
-}
-
-/// The list of devices lacks a camera that has moved to another unit. It serves for a node of an earlier release.
-fn device_model<'a>(item: &'a Item, listed: Option<&'a Device>) -> &'a str {
-    text_or(&item.device_model, listed.map_or("", |device| device.brand_model.as_str()))
 }
 
 /// A receipt goes on naming the camera of the seal, so a paper must explain why it names another.
@@ -356,23 +349,17 @@ async fn build_item_rows(
     hits.sort_by_key(|hit| {
         (hit.item.as_ref().is_some_and(|item| item.device_id == DeviceId::DESK), hit.started_unix_ms)
     });
-    let devices = reader.call(ListDevicesRequest {}).await?.devices;
     let mut rows = Vec::new();
     let mut reports = BTreeMap::new();
     for mut hit in hits {
-        let mut item = convert::require_field("item", hit.item.take())?;
-        // An earlier release names only the activity that an item was sent with.
-        if item.media.is_none() && !item.activity_id.is_empty() {
-            item.activity_ids.push(item.activity_id.clone());
-        }
+        let item = convert::require_field("item", hit.item.take())?;
         for activity_id in &item.activity_ids {
             if !reports.contains_key(activity_id) {
                 let shown = reader.call_if_visible(ShowActivityRequest { activity_id: activity_id.clone() }).await?;
                 reports.insert(activity_id.clone(), shown.and_then(|shown| shown.report));
             }
         }
-        let mut row =
-            build_item_row(reader, &hit, &item, devices.iter().find(|device| device.device_id == item.device_id));
+        let mut row = build_item_row(reader, &hit, &item);
         let original = match item.derived_from_item_id.clone() {
             item_id if item_id.is_empty() => None,
             item_id => reader.call_if_visible(ShowItemRequest { item_id }).await?.and_then(|shown| shown.item),
@@ -413,7 +400,7 @@ fn is_empty_or_cut_from(known: &str, label: &str) -> bool {
     known.is_empty() || (was_cut && label.trim_ascii().starts_with(beginning))
 }
 
-fn build_item_row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> FieldValues {
+fn build_item_row(reader: &Reader<'_>, hit: &Hit, item: &Item) -> FieldValues {
     let length_ms = item.recorded_end_unix_ms.saturating_sub(item.recorded_start_unix_ms);
     let mark = if time(hit.started_unix_ms) == time(item.recorded_start_unix_ms) { "" } else { "（推算）" };
     let [mut start, mut end] = [0, length_ms].map(|ms| time(hit.started_unix_ms.saturating_add(ms)) + mark);
@@ -460,7 +447,7 @@ fn build_item_row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&D
         device: item.device_id,
         unit: item.unit_id,
         device_no: if is_desk { "—".to_owned() } else { describe_device_number(item) },
-        brand_model: device_model(item, device),
+        brand_model: item.device_model,
         rec_start: start,
         rec_end: end,
         start: start,
@@ -544,7 +531,7 @@ fn recorded_matter_text<'a>(kind: &'a str, item: &'a Item) -> &'a str {
     if is_clause { text_or(content_label(item), kind) } else { kind }
 }
 
-/// All of an item's classes, or the one that a node of an earlier release names.
+/// All of an item's classes. `open` is never in the list.
 fn describe_classes(item: &Item) -> String {
     let all = if item.classes.is_empty() { item.class.clone() } else { item.classes.join(" ") };
     chinese::word_for_code("class", &all)
@@ -588,14 +575,6 @@ mod tests {
         assert_eq!(unlabelled["matter"], "");
         assert_eq!(unlabelled["or:matter"], "未登记（摄录内容：测量面积）");
         assert!(!super::matter_cells(&Item::default(), &Hit::default()).contains_key("or:matter"));
-    }
-
-    #[test]
-    fn a_camera_that_has_left_the_unit_keeps_its_model() {
-        let item = Item { device_model: "A7".to_owned(), ..Item::default() };
-        assert_eq!(super::device_model(&item, None), "A7");
-        let listed = super::Device { brand_model: "A7".to_owned(), ..Default::default() };
-        assert_eq!(super::device_model(&Item::default(), Some(&listed)), "A7");
     }
 
     #[test]

@@ -81,19 +81,13 @@ impl Foreseen {
         tree: &Tree,
         (rows, uploads): (Vec<&mut Row>, Vec<Call>),
     ) -> Result<(), Failure> {
-        if self.undecided.as_ref().is_some_and(|why| why.id() == Some("plan-not-rehearsed")) {
-            return Ok(());
-        }
         let cases: BTreeSet<_> =
             rows.iter().map(|row| fold_lookalikes(row.claims().label_value(takeover::CASE))).collect();
         let mut calls: Vec<_> =
             cases.iter().filter_map(|case| self.opened.get(case).cloned().map(Call::OpenCase)).collect();
         let earlier = calls.len();
         calls.extend(uploads);
-        let Some(answer) = rehearsal::rehearse_calls(client, calls).await? else {
-            self.undecided = Some(msg!("plan-not-rehearsed"));
-            return Ok(());
-        };
+        let answer = rehearsal::rehearse_calls(client, calls).await?;
         self.caller_bytes_left = answer.caller_bytes_left.or(self.caller_bytes_left);
         self.unit_bytes_left.extend(answer.unit_bytes_left);
         for (row, outcome) in rows.into_iter().zip(answer.outcomes.into_iter().skip(earlier)) {

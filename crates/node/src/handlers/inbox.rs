@@ -68,16 +68,3 @@ fn entry_to_wire(mut entry: Entry) -> InboxEntry {
         item_id: entry.item.map(Into::into).unwrap_or_default(),
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use strongroom_proto::handshake::NEWER_TASKS;
-
-    use super::Kind;
-
-    #[test]
-    fn each_task_that_is_newer_than_0_3_0_is_withheld_from_its_callers() {
-        assert!(NEWER_TASKS.iter().all(|(newer, _)| Kind::from_name(newer).is_some()));
-        assert_eq!(Kind::ALL.len() - NEWER_TASKS.len(), 60, "add the kind to NEWER_TASKS");
-    }
-}

@@ -32,8 +32,6 @@ use crate::{
     streams::Answers,
 };
 
-pub(super) use small::all_nodes_support_batches;
-
 /// The capacity of an upload's response queue. Progress messages are dropped when it is full: more will come.
 const ANSWERS: usize = 8;
 /// Behind a slow line a chunk takes minutes, so the bytes that have arrived are told this often.

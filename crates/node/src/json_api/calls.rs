@@ -12,8 +12,8 @@ use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
 use futures::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use prost::Message as _;
 use prost_reflect::{DynamicMessage, MessageDescriptor, MethodDescriptor, SerializeOptions};
-use strongroom_proto::{identity::show_decision_text_request::Request as Inner, status::to_refusal};
-use strongroom_types::{Message, Refusal, limits, msg};
+use strongroom_proto::{handshake, identity::show_decision_text_request::Request as Inner, status::to_refusal};
+use strongroom_types::{Joint, Message, Refusal, limits, msg};
 use tonic::Status;
 
 use super::{
@@ -48,7 +48,8 @@ pub(super) async fn handle_call(
     let Some(method) = find_method(names) else {
         // The guard refuses it, and records the attempt.
         if let Err(status) = api.call_grpc(head, head.uri.path(), stream::empty()).await {
-            return Err(Refusal { remedy: msg!("hint-see-openapi"), ..to_refusal(&status) }.into());
+            let remedy = Joint::Semicolon.join([msg!("hint-see-openapi"), handshake::hint_to_install_own_release()]);
+            return Err(Refusal { remedy, ..to_refusal(&status) }.into());
         }
         return Err(Error::invalid_request(StatusCode::NOT_FOUND, msg!("http-path-unknown")));
     };

@@ -3,8 +3,9 @@
 
 use std::sync::Arc;
 
-use axum::{Router, extract::Request as HttpRequest};
+use axum::{Router, extract::Request as HttpRequest, middleware, response::Response as HttpResponse};
 use strongroom_proto::{
+    handshake,
     peer::{IntroduceRequest, IntroduceResponse, KeepRequest, KeepResponse, PingRequest, PingResponse},
     rpc::{self, ServiceMethods},
     status,
@@ -30,7 +31,11 @@ pub(super) fn client_refusing_routes(node: NodeId, health: Routes) -> Routes {
         let refusal = Refusal::new(Reason::NoLeader, Cite::NONE, what, msg!("hint-call-catalogue-node"));
         status::from_refusal(&refusal).into_http::<axum::body::Body>()
     };
-    Routes::from(health.into_axum_router().fallback(refuse)).prepare()
+    let name_release = middleware::map_response(|mut answer: HttpResponse| async move {
+        handshake::name_own_release(answer.headers_mut());
+        answer
+    });
+    Routes::from(health.into_axum_router().fallback(refuse).layer(name_release)).prepare()
 }
 
 pub(super) fn peer_routes(node: &Arc<Storage>) -> Router {
@@ -136,4 +141,20 @@ impl Storage {
 
 fn encode_answer<T: minicbor::Encode<()>>(answer: T) -> Vec<u8> {
     encode(&Ok::<T, Failed>(answer))
+}
+
+#[cfg(test)]
+mod tests {
+    use strongroom_proto::handshake::Release;
+    use tonic::{codegen::Service as _, metadata::MetadataMap};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_storage_node_names_its_release_so_that_clients_do_not_take_it_for_an_earlier_one() {
+        let mut routes = client_refusing_routes(NodeId(4), Routes::new(tonic_health::server::health_reporter().1));
+        let request = axum::http::Request::post("/grpc.health.v1.Health/Check").body(Body::empty());
+        let answer = routes.call(request.expect("a request")).await.expect("is answered");
+        assert_eq!(Release::from_headers(&MetadataMap::from_headers(answer.headers().clone())), Some(Release::OWN));
+    }
 }

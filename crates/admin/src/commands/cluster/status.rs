@@ -83,7 +83,7 @@ pub(super) async fn show(output: Output, client: &Client) -> Result<(), Failure>
     })
 }
 
-/// Each concern has a line that begins with its code, and its remedy below. A node before 0.4.0 sends neither.
+/// Each concern has a line that begins with its code, and its remedy below.
 pub(super) fn show_concerns(page: &mut Page, status: &ShowStatusResponse) {
     let lang = page.lang();
     let concerns = typed::messages_from_wire(&status.concerns, &status.concerns_typed);
@@ -91,11 +91,7 @@ pub(super) fn show_concerns(page: &mut Page, status: &ShowStatusResponse) {
         0 => msg!("cluster-healthy"),
         count => msg!("cluster-needs-attention", concerns = count),
     });
-    for (index, concern) in concerns.iter().enumerate() {
-        let Some(detail) = status.concern_details.get(index) else {
-            page.write_line(format!("  {}", lang.render(concern)));
-            continue;
-        };
+    for (concern, detail) in concerns.iter().zip(&status.concern_details) {
         page.write_line(format!("  {}", lang.join_with_colon(&detail.code, lang.render(concern))));
         page.write_line(format!(
             "    → {}",

@@ -114,10 +114,8 @@ fn recording_fields(item: &Item) -> Fields {
 fn label_and_retention_fields(item: &Item) -> Fields {
     let in_own_words = |cell: Cell| cell.in_agency_words(&item.profile, &item.unit_id);
     let label = |label| cell::agency_word(&[Of::Label], label);
-    // An earlier release sends no media facts, and only one activity.
-    let activities = if item.media.is_none() { item.activity_id.to_cell() } else { item.activity_ids.to_cell() };
     fields![item;
-        activity: activities, ingest_due: cell::time(item.ingest_due_unix_ms),
+        activity: item.activity_ids, ingest_due: cell::time(item.ingest_due_unix_ms),
         ingest: cell::code("ingest", &item.ingest),
         labels: in_own_words(facts::labels_or_fields_cell(Of::Label, &item.labels)),
         known_labels: in_own_words(facts::labels_or_fields_cell(Of::Label, &item.known_labels)),

@@ -43,19 +43,11 @@ fn batches_on_fast_link() -> Arc<Batches> {
 async fn originals_share_calls_and_keep_their_keys_when_a_batch_fails() {
     for loses_answers in [false, true] {
         let running = Running::start().await;
-        running.fake.lock_state().offers_batches = true;
         running.fake.lock_state().loses_batch_answers = loses_answers;
         ingest_twenty_files(&running, batches_on_fast_link()).await;
         let sizes = running.fake.lock_state().batches.clone();
         assert!(sizes.iter().any(|count| *count > usize::from(!loses_answers)), "{sizes:?}");
     }
-}
-
-#[tokio::test]
-async fn a_cluster_that_offers_no_batches_is_never_sent_one() {
-    let running = Running::start().await;
-    ingest_twenty_files(&running, Batches::new()).await;
-    assert!(running.fake.lock_state().batches.is_empty());
 }
 
 #[tokio::test]

@@ -42,7 +42,6 @@ pub(super) async fn list(v: &PageRequest) -> Answer {
 /// The form that confirms these recordings of a visit.
 fn confirm_form_address(v: &PageRequest, visit: &ProposedVisit, part: &[usize]) -> String {
     let times = |all: &[i64]| part.iter().filter_map(|index| all.get(*index).copied()).collect::<Vec<_>>();
-    // A node of an earlier release tells only the times of the whole.
     let start = times(&visit.item_starts_unix_ms).into_iter().min().unwrap_or(visit.start_unix_ms);
     let end = times(&visit.item_ends_unix_ms).into_iter().max().unwrap_or(visit.end_unix_ms);
     let activity =

@@ -126,7 +126,6 @@ pub(super) async fn restrict(v: &PageRequest) -> Answer {
     let kind = v.param_line("kind");
     let reason = v.param_line("reason");
     let request = RestrictItemRequest { item_id: item.item_id.clone(), kind, reason, ..Default::default() };
-    v.client.refuse_restriction_downgrade(&request).await?;
     v.call_and_redirect(request, &item_address(&item.item_id)).await
 }
 
@@ -189,7 +188,6 @@ pub(super) async fn classify(v: &PageRequest) -> Answer {
         true => ClassifyItemRequest { lifted_class: v.param_line("class"), ..request },
         false => ClassifyItemRequest { class: v.param_line("class"), ..request },
     };
-    v.client.refuse_secret_class_downgrade(&request).await?;
     effect::confirm_effect_and_submit(v, v.translate("item-classify"), request, &item_address(&item.item_id)).await
 }
 

@@ -4,7 +4,6 @@ use maud::{Html, html};
 use strongroom_i18n::figures::{self, FigureChange};
 use strongroom_profile::figures::Figure;
 use strongroom_proto::report::{Counted, Edition, IssueReportRequest, ShowReportRequest, ShowReportResponse};
-use strongroom_types::Reason;
 
 use super::columns::{Column, Tally, Whose};
 use super::tables::{self, Compared};
@@ -22,14 +21,7 @@ pub(super) async fn fetch_report(
     month: &Month,
     record_seq: Option<u64>,
 ) -> Result<ShowReportResponse, Stop> {
-    match v
-        .call_cluster(ShowReportRequest { month: month.name.clone(), unit_id: v.param_line("unit"), record_seq })
-        .await
-    {
-        // A node of an earlier release has issued none.
-        Err(Stop::Failed(error)) if error.is_refused_for(Reason::NoSuchAct) => Ok(ShowReportResponse::default()),
-        shown => shown,
-    }
+    v.call_cluster(ShowReportRequest { month: month.name.clone(), unit_id: v.param_line("unit"), record_seq }).await
 }
 
 /// How the present figures differ from an issued report. They may also have units that were merged into the reader's.

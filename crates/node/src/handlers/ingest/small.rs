@@ -1,6 +1,5 @@
 //! Ingests small originals. A single one is a batch of one, so either call can retry the other.
 
-use strongroom_custody::base::rules::Rules;
 use strongroom_engine::ingest::{HashedBytes, SmallOriginal};
 use strongroom_machine::{Idempotency, error::internal_refusal, machine::stored_outcome_for_retry};
 use strongroom_proto::ingest::{original_outcome::Outcome, *};
@@ -10,11 +9,6 @@ use crate::{handlers::prelude::*, metrics};
 
 /// The rest of a response is left to the refusals.
 const RECEIPTS_BYTES_MAX: usize = limits::MESSAGE_BYTES_MAX - limits::ORIGINALS_PER_CALL_MAX * limits::STATUS_BYTES_MAX;
-
-/// Whether no node of 0.2.0 is left. Batches came in the same release as rules version 6.
-pub(crate) fn all_nodes_support_batches(rows: &dyn Rows) -> bool {
-    Rules::read(rows).is_ok_and(|rules| rules.0 >= 6)
-}
 
 pub(super) async fn ingest_one(caller: Caller, asked: IngestOriginalsRequest) -> Result<IngestOriginalResponse, Stop> {
     Ok(ingest_originals(&caller, asked.originals).await?.remove(0)?)
@@ -86,8 +80,8 @@ async fn parse_small_original(
     })
 }
 
-/// In the digest of a request, the original's SHA-256 stands for its bytes, which saves a pass over them. Nodes of 0.2.0
-/// digest the whole request. So does this one while they may get the retry, and for a key that they may have stored.
+/// In the digest of a request, the original's SHA-256 stands for its bytes, which saves a pass over them. A key that
+/// 0.2.0 stored has the digest of the whole request.
 fn idempotency_for_original(
     caller: &Caller,
     asked: &mut IngestOriginalRequest,
@@ -98,7 +92,7 @@ fn idempotency_for_original(
     let originals = vec![IngestOriginalRequest { data: bytes.size_and_digests().sha256.into(), ..asked.clone() }];
     let short = caller.idempotency_of_part(&key, &IngestOriginalsRequest { originals })?;
     let before = stored_outcome_for_retry(&*rows, &caller.actor(), &short).map_err(internal_refusal)?;
-    if before.map_or_else(|| all_nodes_support_batches(&*rows), |outcome| outcome.into_result().is_ok()) {
+    if before.is_none_or(|outcome| outcome.into_result().is_ok()) {
         return Ok(short);
     }
     caller.idempotency_of_part(&key, asked)

@@ -1,4 +1,4 @@
-//! A node says what it knows, refuses what it would not hear, and answers a caller as that caller's release expects.
+//! A node names its release and its rules, refuses what it would not hear, and serves callers of every release alike.
 
 use prost::encoding;
 use strongroom_machine::rules;
@@ -27,7 +27,7 @@ async fn refusal_for_unknown_field<Q: Call>(world: &World, role: Role, request: 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_refuses_a_field_that_it_does_not_know_and_gives_no_state_that_its_caller_does_not() {
+async fn a_node_refuses_a_field_that_it_does_not_know_and_serves_callers_of_every_release_alike() {
     let world = World::start(Shape::three_nodes());
     let (_, sealed) = world.cluster.ingest_bytes("film", b"footage");
     let item = sealed["item"].as_str().expect("an item");
@@ -51,7 +51,7 @@ async fn a_node_refuses_a_field_that_it_does_not_know_and_gives_no_state_that_it
     let shown = rpc::call_unary(world.channel_as_role(Role::Legal, 0), Request::new(ShowItemRequest { item_id }))
         .await
         .expect("is shown");
-    assert_eq!(Release::from_headers(shown.metadata()), Ok(Some(Release::OWN)));
+    assert_eq!(Release::from_headers(shown.metadata()), Some(Release::OWN));
     assert_eq!(shown.metadata().get(RULES_HEADER).expect("is named"), &rules::NEWEST.to_string());
     assert_eq!(shown.into_inner().item.expect("an item").restriction, "", "nothing was done");
 
@@ -60,20 +60,13 @@ async fn a_node_refuses_a_field_that_it_does_not_know_and_gives_no_state_that_it
     world
         .cluster
         .run_expecting_success(&["--as", "legal", "item", "restrict", item, "--kind", "non-duty", "--reason", "误录"]);
-    for (release, expected) in [
-        (None, Ok(RequestState::Ended)),
-        (Some("0.2.0"), Ok(RequestState::Approved)),
-        (Some("99.0"), Ok(RequestState::Ended)),
-        (Some("latest"), Err(Reason::InvalidArgument)),
-    ] {
+    for release in [None, Some("0.2.0"), Some("0.4"), Some("99.0")] {
         let mut asked = Request::new(ShowRequestRequest { request_id: request_id.clone() });
         if let Some(release) = release {
             asked.metadata_mut().insert(RELEASE_HEADER, release.parse().expect("ASCII"));
         }
         let answer = rpc::call_unary(world.channel_as_role(Role::Legal, 0), asked).await;
-        let shown =
-            answer.map(|it| it.into_inner().request.expect("a request")).map_err(|it| status::to_refusal(&it).reason);
-        assert!(shown.iter().all(|request| !request.ended.is_empty()), "the detail stands beside the state");
-        assert_eq!(shown.map(|request| request.state()), expected, "{release:?}");
+        let shown = answer.expect("is shown").into_inner().request.expect("a request");
+        assert_eq!(shown.state(), RequestState::Ended, "{release:?}");
     }
 }

@@ -53,7 +53,6 @@ impl Call for Disputed {
     type Answer = ();
     const PATH: &'static str = "";
     const SHAPE: &'static Shape = &Shape { name: "", fields: &[] };
-    const ANSWER_SHAPE: &'static Shape = Self::SHAPE;
 }
 
 impl SignableCall for Disputed {
