@@ -130,7 +130,7 @@ long: build ## tests of clusters with the binary that we ship and production tim
 lives: bootstrap ## random lives of a cluster against the reference model: make lives LIVES=0..500
 	$(SHIPPED) LIVES=$(or $(LIVES),0..10000) cargo test $(ALL) --release --test rules -- no_life_of
 
-laws: ## random lives under the laws of keeping and reading: make laws LAWS_SEED=7 LAWS_COMMANDS=50000; LAWS_RULES=6 checks the upgrade
+laws: ## random lives under the laws of keeping and reading: make laws LAWS_SEED=7 LAWS_COMMANDS=50000
 	@scripts/bootstrap.sh --dev
 	LAWS_COMMANDS=$(or $(LAWS_COMMANDS),1000000) cargo test --locked --package strongroom-custody --release --test laws -- --nocapture no_life
 
@@ -185,7 +185,7 @@ portable: root bundle ## that part on glibc 2.28 without a network, by rpm and f
 	@scripts/bootstrap.sh --machines
 	$(CROSS) $(if $(filter aarch64,$(FOR)),tests/machines/emulated.sh) tests/machines/portable.sh "$(DIST)"
 
-mixed: root ## emulated aarch64: the codecs' bytes, the recorded logs, and a cluster with x86-64 nodes; as root
+mixed: root ## emulated aarch64: the codecs' bytes, the recorded log, and a cluster with x86-64 nodes; as root
 	$(MAKE) --no-print-directory build FOR=x86_64
 	$(MAKE) --no-print-directory build FOR=aarch64
 	$(EMULATED) tests/machines/mixed.sh $(foreach it,x86_64 aarch64,"$(CARGO_TARGET_DIR)/$(it)-unknown-linux-gnu/release/strongroom")
@@ -244,12 +244,12 @@ lines: build ## three districts behind slow lines, beside MinIO: make lines ARGS
 	minio=$$(scripts/tools.sh minio-server) && python3 -B benches/lines.py "$(RELEASE)/strongroom" "$$minio/bin/minio" $(ARGS)
 
 ## Tidy up
-# The tests of the rules note the commands that they apply, and the newest log is chosen from those notes.
-regenerate: ## after a change to commands or rules: the golden bytes, the newest rules' log, and the generated pages
+# The tests of the rules note the commands that they apply, and the replayed log gets those of new kinds.
+regenerate: ## after a change to commands or rules: the golden bytes, the replayed log, and the generated pages
 	@scripts/bootstrap.sh --quick
 	notes=$$(mktemp -d) && trap 'rm -rf "$$notes"' EXIT && export RECORD_COMMANDS_TO="$$notes" && \
 		UPDATE_GOLDEN=1 $(NEXTEST) --filterset '$(OF_RULES) and not binary(=replay)' && \
-		cargo test $(ALL) --test replay -- --ignored record_the_newest_version
+		UPDATE_GOLDEN=1 cargo test $(ALL) --test replay -- the_recorded_log_is_decided
 	cargo build $(ALL) --bin strongroom --bin xtask --examples
 	"$(CARGO_TARGET_DIR)/debug/xtask" api > docs/reference/api.md
 	"$(CARGO_TARGET_DIR)/debug/xtask" requirements > docs/reference/rules.md

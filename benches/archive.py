@@ -90,7 +90,6 @@ def measure(bucket: str, mib: int) -> None:
     for film in films:
         film.write_bytes(os.urandom(FILM_MIB << 20))
     trial.up()
-    wait_for("rules with archives", lambda: trial.run("cluster status")["rules_version"] >= 4)
     fastest, _ = paced(films, 0)
     curl("-X", "PUT", "-H", "x-amz-bucket-object-lock-enabled: true", bucket)
     Path("keys").write_text(f"aws_access_key_id={KEY}\naws_secret_access_key={SECRET}\n")

@@ -22,7 +22,7 @@ passed=tests/$list/passed.txt
 code=(. ':!tests/*/passed.txt' ':!*.md')
 followed=(README.md README.zh-CN.md docs/{formats/archive.md,guide,operate,reference/commands.md,use,verify.md})
 # With one of these, a part would do less than its line says. Make exports what its command line sets.
-narrowing=(MAKEFLAGS TESTS ARGS VERSIONS ROUNDS SEED WITHOUT STRONGROOM_TRIAL_SPEED LAWS_SEED LAWS_RULES)
+narrowing=(MAKEFLAGS TESTS ARGS VERSIONS ROUNDS SEED WITHOUT STRONGROOM_TRIAL_SPEED LAWS_SEED)
 # Parts test the binary that we ship for x86-64, unless they name another.
 export FOR=x86_64
 

@@ -142,7 +142,7 @@ impl Leader {
         let own = CertificateFiles::open(&folder.join("peer.pem"), &folder.join("peer.key"))?;
         let authority = TrustedAuthority::from_file(&cluster.file_path("pki/peer-ca.pem"))?;
         let tls = tls::client_config(own, &authority, TlsTime::system())?;
-        let channels = Channels::between_nodes(tls, NetTuning::LAN, strongroom_machine::rules::NEWEST);
+        let channels = Channels::between_nodes(tls, NetTuning::LAN, strongroom_machine::rules::CURRENT);
         let file: toml::Value = toml::from_str(&std::fs::read_to_string(cluster.file_path("dev.toml"))?)?;
         let nodes = file.get("node").and_then(toml::Value::as_array).context("dev.toml lists nodes")?;
         let of_leader = |node: &&toml::Value| node.get("name").and_then(toml::Value::as_str) == Some(&name);

@@ -67,7 +67,7 @@ enum Part {
     Seals,
     /// Holds and explanations over a large catalogue, on a cluster of its own.
     Custody,
-    /// Due items and the longest commands under a thousand holds by query, beside rules version 6. It needs no cluster.
+    /// Due items and the longest commands under a thousand holds by query. It needs no cluster.
     Holds,
     /// A lost node's shards are made anew; measures the stages too. Only where it is named: it takes 51 GiB of disk.
     Repair,

@@ -18,8 +18,7 @@ use crate::{
 };
 
 /// What figures are meant to be at full size, by a part of their keys. The first that fits counts.
-const AIMS: [(&str, Aim); 18] = [
-    ("holds_due_ratio", Aim::AtMost(1.5)),
+const AIMS: [(&str, Aim); 17] = [
     ("holds_apply_", Aim::AtMost(1000.0)),
     ("upgrade_bytes_items_per_s", Aim::AtLeast(5000.0)),
     ("upgrade_namesakes_items_per_s", Aim::AtLeast(5000.0)),

@@ -809,7 +809,7 @@ forms-please-fill-in-empty = Please fill in: { $empty }
 ## health
 
 health-rules-in-force = Rules version { $version } is in force
-health-no-upgrade = No new rules are waiting, and all indexes are filled.
+health-no-upgrade = All indexes are filled.
 health-as-of-time = As of { $time } ·{ " " }
 health-update-again = Update again
 health-every-15-s = every 15 s ·{ " " }

@@ -809,7 +809,7 @@ forms-please-fill-in-empty = 请填写：{ $empty }
 ## health
 
 health-rules-in-force = 现行规则为第 { $version } 版
-health-no-upgrade = 没有等待生效的新规则，各索引均已补建完毕。
+health-no-upgrade = 各索引均已补建完毕。
 health-as-of-time = { $time } 的数据{ "　" }
 health-update-again = 继续更新
 health-every-15-s = 每 15 秒更新{ "　" }

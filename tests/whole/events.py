@@ -879,14 +879,6 @@ def a_line_is_limited_or_freed(world: World) -> None:
 
 
 @world_event
-def the_rules_are_held_or_committed(world: World) -> None:
-    before = world.look("ops", "cluster rules")
-    world.must("ops", "cluster rules commit" if before["held"] else "cluster rules hold")
-    after = world.look("ops", "cluster rules")
-    require(after == {**before, "held": not before["held"]}, "without newer rules, only the hold changes", after)
-
-
-@world_event
 def a_voter_is_told_to_give_up_the_catalogue(world: World) -> None:
     voter = world.look("ops", "cluster status")["leader"] or "n1"
     line = f"cluster set-kind storage {voter} --last-in-district"

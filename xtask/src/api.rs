@@ -57,7 +57,7 @@ pub fn render_page(files: &[SourceFile]) -> String {
     page + &render_acts_table()
 }
 
-/// The table of declarations: who may ask for each act, since when, and the lines that they sign.
+/// The table of declarations: who may ask for each act, and the lines that they sign.
 fn render_acts_table() -> String {
     macro_rules! acts {
         ($($(#[$doc:meta])* $_number:literal $act:ident $name:literal [$($role:ident)*];)*) => {
@@ -65,7 +65,7 @@ fn render_acts_table() -> String {
         };
     }
     macro_rules! commands {
-        ($($_number:tt $_name:tt $_module:tt $_rule:tt $_boxed:tt $_since:tt [$($act:tt)+] $_about:tt $_answer:tt
+        ($($_number:tt $_name:tt $_module:tt $_rule:tt $_boxed:tt [$($act:tt)+] $_about:tt $_answer:tt
             [$($full_disk:tt)?] [$($signed:tt)?];)*) => {
             [$((stringify!($($act)+), stringify!($($full_disk)?), stringify!($($signed)?))),*]
         };

@@ -1,7 +1,7 @@
 //! A large catalogue under a thousand holds by query: how long finding the due items takes, and the longest commands.
 //!
-//! No cluster can go back to rules version 6, so that and the newest decide in this process, on one database. Their changes
-//! stay in memory. The times therefore leave out Raft, the ledger's hashes and the writing of rows.
+//! The rules decide in this process, and their changes stay in memory. The times therefore leave out Raft, the ledger's
+//! hashes and the writing of rows.
 
 mod fill;
 mod office;
@@ -15,7 +15,6 @@ use std::{
 use anyhow::{Result, bail, ensure};
 use strongroom_custody::{
     Answer,
-    base::rules::{Rules, VERSION},
     disposal::{self, ApproveDisposal, ExecuteDisposal, ProposeDisposal, ProposedItem},
     search::{PageRequest, due},
 };
@@ -28,10 +27,6 @@ use strongroom_types::{
 use super::{Figures, MADE_FILE, agency, percentile_ms};
 use crate::print_progress;
 
-/// The rules of 0.2.0, under which the catalogue is made.
-const FIRST: Rules = Rules(5);
-/// The rules of 0.3.0, with which the newest are compared.
-const EARLIER: Rules = Rules(6);
 const ROUNDS: usize = 3;
 const TICKS_MAX: usize = 100_000;
 
@@ -42,41 +37,24 @@ pub(crate) fn measure(count: u64, kept: Option<&Path>) -> Result<Figures> {
     let state =
         open_or_create_catalogue(&kept.unwrap_or_else(|| passing.path()).join(format!("holds-{count}")), count)?;
     let stored = state.view().rows();
-    let mut earlier = Overlay::new(&*stored);
-    let mut newest = Overlay::new(&*stored);
+    let mut rows = Overlay::new(&*stored);
     let mut figures = Figures::new();
     let mut note = |key, value: f64| {
         print_progress(&format!("{key} {value:.2}"));
         figures.push((key, value));
     };
     note("holds_items", count as f64);
-    time_rules_upgrade(&mut earlier, EARLIER)?;
-    // An overlay on top of `earlier` would slow every read of the newest rules, so they get the same changes anew.
-    let mut ticks = time_rules_upgrade(&mut newest, EARLIER)?;
-    ticks.extend(time_rules_upgrade(&mut newest, Rules::NEWEST)?);
-    note("holds_upgrade_ticks", ticks.len() as f64);
-    note("holds_apply_tick_ms", percentile_ms(&ticks, 100));
-    note("holds_apply_place_ms", percentile_ms(&time_extra_holds(&newest, count)?, 100));
+    note("holds_apply_tick_ms", percentile_ms(&time_ticks(&mut rows)?, 100));
+    note("holds_apply_place_ms", percentile_ms(&time_extra_holds(&rows, count)?, 100));
 
-    let mut before = Finding::default();
-    let mut after = Finding::default();
+    let mut finding = Finding::default();
     for _ in 0..ROUNDS {
-        before.time_due_item_search(&earlier)?;
-        after.time_due_item_search(&newest)?;
+        finding.time_due_item_search(&rows)?;
     }
-    let before_ms = percentile_ms(&before.took, 50);
-    let after_ms = percentile_ms(&after.took, 50);
-    note("holds_v6_due_items", before.items.len() as f64);
-    note("holds_due_items", after.items.len() as f64);
-    note("holds_v6_due_s", before_ms / 1000.0);
-    note("holds_due_s", after_ms / 1000.0);
-    note("holds_due_ratio", after_ms / before_ms);
+    note("holds_due_items", finding.items.len() as f64);
+    note("holds_due_s", percentile_ms(&finding.took, 50) / 1000.0);
 
-    // The upgrade only adds protection, so both versions let these go.
-    let [proposing, executing] = time_disposal_batches(&earlier, &after.items)?;
-    note("holds_v6_propose_ms", percentile_ms(&proposing, 100));
-    note("holds_v6_execute_ms", percentile_ms(&executing, 100));
-    let [proposing, executing] = time_disposal_batches(&newest, &after.items)?;
+    let [proposing, executing] = time_disposal_batches(&rows, &finding.items)?;
     note("holds_apply_propose_ms", percentile_ms(&proposing, 100));
     note("holds_apply_execute_ms", percentile_ms(&executing, 100));
     Ok(figures)
@@ -92,12 +70,11 @@ fn open_or_create_catalogue(folder: &Path, count: u64) -> Result<BulkLoad> {
     Ok(BulkLoad::open(folder)?)
 }
 
-/// Raises the rules, and times each tick until disposal can go on.
-fn time_rules_upgrade(rows: &mut dyn Rows, to: Rules) -> Result<Vec<Duration>> {
-    VERSION.write(rows, &(), &to.0);
+/// Times each tick until disposal can go on.
+fn time_ticks(rows: &mut dyn Rows) -> Result<Vec<Duration>> {
     let mut took = Vec::new();
     while took.is_empty() || disposal::require_trusted_now(&*rows).is_err() {
-        ensure!(took.len() < TICKS_MAX, "the upgrade does not end");
+        ensure!(took.len() < TICKS_MAX, "disposal stays stopped");
         run_and_record_time(&mut took, || office::tick(rows))?;
     }
     Ok(took)
@@ -139,11 +116,7 @@ impl Finding {
             pages += 1;
         }
         self.took.push(start.elapsed());
-        print_progress(&format!(
-            "holds: version {} reads {pages} pages, {:.1?}",
-            Rules::read(rows)?.0,
-            start.elapsed()
-        ));
+        print_progress(&format!("holds: {pages} pages, {:.1?}", start.elapsed()));
         ensure!(!self.items.is_empty(), "nothing is due");
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! Three voters fill the indexes that read every item, while one sender seals as fast as it can.
 //!
-//! No cluster can go back to earlier rules. So the items are stored without those indexes, as the commit of an upgrade
-//! from rules version 4 finds them. The rates count only these items, and not those that are sealed meanwhile.
+//! The items are stored without those indexes, as an upgrade from rules version 4 finds them. The rates count only these
+//! items, and not those that are sealed meanwhile.
 
 use std::{
     collections::BTreeMap,

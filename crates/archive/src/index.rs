@@ -23,7 +23,7 @@ use strongroom_types::{
 };
 use zeroize::Zeroizing;
 
-use crate::{layout::Format, site::Site, stop::Stop, targets::Object};
+use crate::{site::Site, stop::Stop, targets::Object};
 
 /// Consecutive numbers in one index of the growing group.
 const SLICE_ITEMS: u64 = 25;
@@ -39,7 +39,7 @@ pub(crate) struct Index {
 }
 
 /// The indexes of a state, oldest items first.
-pub(crate) fn list_for_state(rows: &dyn Rows, archive: &ArchiveRow, format: Format) -> Result<Vec<Index>, Stop> {
+pub(crate) fn list_for_state(rows: &dyn Rows, archive: &ArchiveRow) -> Result<Vec<Index>, Stop> {
     let mut indexes = Vec::new();
     let mut after = None::<Vec<u8>>;
     loop {
@@ -47,7 +47,7 @@ pub(crate) fn list_for_state(rows: &dyn Rows, archive: &ArchiveRow, format: Form
         let Some((last, _)) = page.last() else { return Ok(indexes) };
         after = Some(last.clone());
         for (_, (group, changes)) in page {
-            if format == Format::Tree && group == archive.counts.last_number / GROUP_ITEMS {
+            if group == archive.counts.last_number / GROUP_ITEMS {
                 indexes.extend(slice_group_into_indexes(rows, archive, group)?);
             } else if !GROUPED.scan(rows, &(archive.id, group), None, 1)?.is_empty() {
                 indexes.push(Index { name: format!("{group}-{changes}"), group, positions: 0..limits::PAGE_ROWS_MAX });
@@ -58,13 +58,7 @@ pub(crate) fn list_for_state(rows: &dyn Rows, archive: &ArchiveRow, format: Form
 
 impl Index {
     /// Its stored bytes, from the rows that [`list_for_state`] was given.
-    pub(crate) fn build_encrypted(
-        &self,
-        site: &Site,
-        rows: &Snapshot,
-        key: &BackupKey,
-        format: Format,
-    ) -> Result<Vec<u8>, Stop> {
+    pub(crate) fn build_encrypted(&self, site: &Site, rows: &Snapshot, key: &BackupKey) -> Result<Vec<u8>, Stop> {
         // Later rows, because they have a checkpoint that covers every seal.
         let later = site.host.catalog.read_here()?;
         let mut entries = Vec::new();
@@ -74,17 +68,11 @@ impl Index {
             if item::ITEMS.read(&*later, &item)?.is_some() {
                 let receipt = String::from_utf8(site.host.engine.receipt_without_waiting(&later, item)?)
                     .map_err(internal_refusal)?;
-                let receipt = match format {
-                    Format::Flat => receipt.into(),
-                    Format::Tree => lines.intern_receipt_lines(&receipt).into(),
-                };
+                let receipt = lines.intern_receipt_lines(&receipt).into();
                 entries.push(item_entry_json(site, &**rows, item, receipt)?);
             }
         }
-        let index = match format {
-            Format::Flat => Value::from(entries),
-            Format::Tree => json!({ "lines": lines.texts, "entries": entries }),
-        };
+        let index = json!({ "lines": lines.texts, "entries": entries });
         Ok(key.encrypt(&Zeroizing::new(serde_json::to_vec(&index).map_err(internal_refusal)?)))
     }
 }

@@ -46,10 +46,10 @@ pub(crate) const HEAD_BYTES_MAX: usize = 256 << 20;
 /// The largest head that a restore reads. Releases up to 0.2.0 wrote heads of any size.
 const RESTORED_HEAD_BYTES_MAX: usize = 2 << 30;
 
-/// How a head and its new indexes are written.
+/// How a head names its parts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Format {
-    /// The head lists every part. It is written until the rules version rules out a node that knows no other.
+    /// The head lists every part. Releases up to 0.2.0 wrote it, and this one only reads it.
     #[serde(rename = "strongroom-archive/1")]
     Flat,
     /// The head names a tree of lists.
@@ -122,15 +122,12 @@ impl Head {
         let sealed = key.encrypt(&self.serialize_json().map_err(internal_refusal)?);
         if sealed.len() > bytes_max {
             let cause = msg!("archive-head-not-written", max = bytes_max);
-            return Err(wrong_state_refusal(cause, msg!("hint-upgrade-every-node")));
+            return Err(wrong_state_refusal(cause, msg!("hint-report-software-fault")));
         }
         Ok(sealed)
     }
 
     fn serialize_json(&mut self) -> serde_json::Result<Vec<u8>> {
-        if self.format == Format::Flat {
-            return serde_json::to_vec(self);
-        }
         let parts = [&mut self.tables, &mut self.indexes, &mut self.spares].map(std::mem::take);
         let fields = serde_json::to_value(&*self);
         [self.tables, self.indexes, self.spares] = parts;

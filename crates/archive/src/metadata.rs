@@ -18,7 +18,7 @@ use strongroom_custody::{
         copies::{COPIES, QUEUE},
         notes::ArchiveEvent,
     },
-    base::{cluster::COUNTERS, rules::Rules},
+    base::cluster::COUNTERS,
     disposal::erasure::{self, ErasureSite},
 };
 use strongroom_engine::Snapshot;
@@ -91,7 +91,6 @@ struct Round<'a> {
     state: State,
     history: &'a HistoryId,
     backup: &'a Arc<dyn EncryptedMetadata>,
-    format: Format,
     /// Every part must be locked at least until then.
     least: UnixMillis,
     /// A new lock runs until then, so that the next heads need not extend it.
@@ -209,7 +208,7 @@ impl Writer {
         let (copied, claimed) = site
             .snapshot_and_row()
             .map(|(_, row)| (row.counts.last_copy, row.head.map_or(0, |head| head.last_copy)))?;
-        if copied > claimed.max(self.recorded_copy) && site.rules_support_forks()? {
+        if copied > claimed.max(self.recorded_copy) {
             site.commit_event(ArchiveEvent::Copied(copied - claimed)).await?;
             self.recorded_copy = copied;
         }
@@ -226,11 +225,9 @@ impl Writer {
         forget_damaged_parts(site, known, state.rewrites);
         let least = site.now_for_locks().plus_ms(site.settings.key_lock_ms);
         let until = least.plus_ms(site.settings.key_lock_ms / 4);
-        let format = if Rules::read(&**rows)?.uses_second_archive_format() { Format::Tree } else { Format::Flat };
-        let mut round =
-            Round { site, share, state, history: &history, backup: &backup, format, least, until, known, lost };
+        let mut round = Round { site, share, state, history: &history, backup: &backup, least, until, known, lost };
         let mut head = Head {
-            format,
+            format: Format::Tree,
             name: String::new(),
             at_unix_ms: at.0,
             records: state.records,
@@ -370,7 +367,7 @@ impl Round<'_> {
         rows: &Arc<Snapshot>,
         row: &ArchiveRow,
     ) -> Result<(), Stop> {
-        let wanted = index::list_for_state(&***rows, row, self.format)?;
+        let wanted = index::list_for_state(&***rows, row)?;
         let tables = self.put_table_parts("").await?;
         let indexes = self.put_index_parts(rows, &wanted, "").await?;
         let pairs = |parts: Vec<MetadataPart>, spares: Vec<MetadataPart>| {
@@ -378,17 +375,15 @@ impl Round<'_> {
         };
         let mut tables: Vec<Pair> = pairs(tables, self.put_table_parts(SPARE).await?);
         let mut indexes: Vec<Pair> = pairs(indexes, self.put_index_parts(rows, &wanted, SPARE).await?);
-        if self.format == Format::Tree {
-            // By age, because new tables are replaced soonest, and so change few lists.
-            tables.sort_by_cached_key(|[part, _]| {
-                self.site.names.parse_keys_erased_before_seq(self.history, &part.object.name)
-            });
-            head.tree = Some(Tree {
-                rewrites: self.state.rewrites,
-                tables: tree::write_lists(self, &mut tables, &mut head.lists).await?,
-                indexes: tree::write_lists(self, &mut indexes, &mut head.lists).await?,
-            });
-        }
+        // By age, because new tables are replaced soonest, and so change few lists.
+        tables.sort_by_cached_key(|[part, _]| {
+            self.site.names.parse_keys_erased_before_seq(self.history, &part.object.name)
+        });
+        head.tree = Some(Tree {
+            rewrites: self.state.rewrites,
+            tables: tree::write_lists(self, &mut tables, &mut head.lists).await?,
+            indexes: tree::write_lists(self, &mut indexes, &mut head.lists).await?,
+        });
         head.set_parts(tables, indexes);
         self.check_and_relock_parts([&mut head.tables, &mut head.indexes, &mut head.spares, &mut head.lists]).await
     }
@@ -458,11 +453,10 @@ impl Round<'_> {
             let rows = Arc::clone(rows);
             let backup = Arc::clone(self.backup);
             let index = index.clone();
-            let format = self.format;
             indexes.push(
                 self.put_or_relock_part(
                     id,
-                    single_piece_sender(move || index.build_encrypted(&site, &rows, backup.key(), format)),
+                    single_piece_sender(move || index.build_encrypted(&site, &rows, backup.key())),
                 )
                 .await?,
             );

@@ -10,16 +10,15 @@ use strongroom_custody::{
         forks::{self, FORKS_MAX},
         notes::ArchiveEvent,
     },
-    base::rules::Rules,
     registers::freeze,
 };
-use strongroom_types::{RecordSeq, UnixMillis, msg};
+use strongroom_types::{RecordSeq, UnixMillis};
 
 use crate::{
     history::{HeadName, HistoryId, Lineage},
     site::{FAILURES_MAX, Site},
     stop::Stop,
-    targets::{LISTED_MAX, Object, wrong_state_refusal},
+    targets::{LISTED_MAX, Object},
 };
 
 #[derive(Default)]
@@ -55,9 +54,6 @@ pub(crate) async fn survey_and_record_forks(site: &Site) -> Result<Survey, Stop>
         lineage.find_forks(states().map(|(_, state)| state)).into_iter().take(FORKS_MAX).collect();
     let known = site.snapshot_and_row()?.1.forks;
     if forks::forks_after_listing(&known, &tips) != known {
-        if !site.rules_support_forks()? {
-            return Err(wrong_state_refusal(msg!("archive-has-other-history"), msg!("hint-upgrade-every-node")).into());
-        }
         site.commit_event(ArchiveEvent::Forks(tips)).await?;
     }
     let mut discarded = Vec::new();
@@ -152,7 +148,6 @@ impl Pruner {
 
 /// Whether the rules would take an erasure as done, now that the archive has no key that was erased before `clean`.
 fn would_complete_erasure(site: &Site, clean: RecordSeq) -> Result<bool, Stop> {
-    let (rows, row) = site.snapshot_and_row()?;
-    let splits_entries = Rules::read(&*rows)?.counts_archive_erasure_mid_series();
-    Ok(row.erasures.first().is_some_and(|erasure| (if splits_entries { erasure.first } else { erasure.last }) < clean))
+    let (_, row) = site.snapshot_and_row()?;
+    Ok(row.erasures.first().is_some_and(|erasure| erasure.first < clean))
 }

@@ -15,7 +15,7 @@ use strongroom_custody::{
         copies::{COPIES, PACKS, PackExtent, PackId},
         notes::{ArchiveEvent, NoteArchive},
     },
-    base::{clock, rules::Rules},
+    base::clock,
     item::ITEMS,
     retention::ReasonsToKeep,
 };
@@ -177,11 +177,6 @@ impl Site {
             return Ok(None);
         };
         Ok(self.names.read_verified_chunk(&*self.target, chunk, (&pack, extent)).await?)
-    }
-
-    /// Whether the rules version in force supports forks and routine read-backs.
-    pub(crate) fn rules_support_forks(&self) -> Result<bool, Stop> {
-        Ok(Rules::read(&*self.host.catalog.read_here()?)?.knows_cluster_histories())
     }
 
     /// Where an item lies in a pack, unless that copy is known to be damaged.

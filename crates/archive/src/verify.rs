@@ -8,14 +8,11 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use async_trait::async_trait;
-use strongroom_custody::{
-    archive::{
-        ArchiveRow, ReadBack,
-        copies::{PACKS, PackId, PackRow},
-        lanes::{LANES_MAX, ReadBackLane, ReadPacks},
-        notes::ArchiveEvent,
-    },
-    base::rules::Rules,
+use strongroom_custody::archive::{
+    ArchiveRow, ReadBack,
+    copies::{PACKS, PackId, PackRow},
+    lanes::{LANES_MAX, ReadBackLane, ReadPacks},
+    notes::ArchiveEvent,
 };
 use strongroom_engine::last_source;
 use strongroom_machine::policies;
@@ -55,9 +52,7 @@ impl Job for Verifier {
         if share.leads {
             self.verify_metadata_if_due(site).await?;
         }
-        let (is_shared, row) = site
-            .snapshot_and_row()
-            .and_then(|(rows, row)| Ok((Rules::read(&*rows)?.uses_second_archive_format(), row)))?;
+        let (_, row) = site.snapshot_and_row()?;
         let Some(open) = unfinished_read_back(&row) else {
             if share.leads && is_read_back_due(site)? {
                 site.commit_event(ArchiveEvent::ReadBackDue).await?;
@@ -83,7 +78,6 @@ impl Job for Verifier {
                 outcome?;
             }
             None if !share.leads || row.lanes.iter().any(|lane| *lane != ReadBackLane::Done) => return Ok(IDLE),
-            None if !is_shared => self.verify_step_without_lanes(site, &row, open).await?,
             None if row.lanes.is_empty() => {
                 site.commit_event(ArchiveEvent::Divided(share.count.min(LANES_MAX))).await?
             }
@@ -112,29 +106,15 @@ impl Verifier {
         Ok(())
     }
 
-    /// A step under a rules version without lanes.
-    async fn verify_step_without_lanes(&mut self, site: &Site, row: &ArchiveRow, open: ReadBack) -> Result<(), Stop> {
-        let mut read = empty_pack_range(&open, 0, open.after);
-        let outcome = self.verify_next_packs(site, Share::ALL, row, &mut read).await;
-        let ReadBackLane::After(after) = read.reached else { return finish_read_back(site, open).await };
-        let bytes = open.bytes + read.bytes;
-        let unread = open.unread + read.unread;
-        let damaged = open.damaged + outcome.as_ref().map_or(0, |damaged| *damaged);
-        if after != open.after {
-            site.commit_event(ArchiveEvent::Verified(ReadBack { after, bytes, unread, damaged, ..open })).await?;
-        }
-        outcome.map(drop)
-    }
-
-    /// Extends a stretch for one step, and returns the number of damaged items. Only an empty stretch ends its lane.
+    /// Extends a stretch for one step. Only an empty stretch ends its lane.
     async fn verify_next_packs(
         &mut self,
         site: &Site,
         share: Share,
         row: &ArchiveRow,
         read: &mut ReadPacks,
-    ) -> Result<u64, Stop> {
-        let lane = Share { index: read.lane, count: row.lanes.len().max(1) as u64, ..share };
+    ) -> Result<(), Stop> {
+        let lane = Share { index: read.lane, count: row.lanes.len() as u64, ..share };
         let readers = Share { count: share.count.min(lane.count), ..share };
         let rate = ROUTINE_BYTES_PER_SECOND_MIN.max(row.counts.copied_bytes / (ROUTINE_MS / 1000).unsigned_abs());
         let began = Instant::now();
@@ -154,9 +134,7 @@ impl Verifier {
                     // Skip a failing pack only while the rest of the archive is reachable.
                     site.require_archive_present().await?;
                     self.failures += 1;
-                    if !(targets::is_permanent_error(&stop.0) || self.failures >= FAILURES_MAX)
-                        || !site.rules_support_forks()?
-                    {
+                    if !(targets::is_permanent_error(&stop.0) || self.failures >= FAILURES_MAX) {
                         return Err(stop);
                     }
                     read.unread += 1;
@@ -166,7 +144,7 @@ impl Verifier {
             read.reached = ReadBackLane::After(after);
             self.rests_until = Some(began + Duration::from_secs(read.bytes * readers.count / rate));
         }
-        Ok(damaged)
+        Ok(())
     }
 }
 
@@ -203,7 +181,7 @@ fn next_pack_in_lane(site: &Site, lane: Share, after: Option<PackId>) -> Result<
 /// Reads the metadata, and ends a read-back whose packs are all read.
 async fn finish_read_back(site: &Site, mut progress: ReadBack) -> Result<(), Stop> {
     match verify_metadata(site).await {
-        Err(stop) if targets::is_permanent_error(&stop.0) && site.rules_support_forks()? => progress.unread += 1,
+        Err(stop) if targets::is_permanent_error(&stop.0) => progress.unread += 1,
         damaged => progress.damaged += damaged?,
     }
     Ok(site
@@ -221,8 +199,7 @@ fn is_read_back_due(site: &Site) -> Result<bool, Stop> {
         .or_else(|| oldest.map(|day| UnixMillis(day.saturating_mul(DAY_MS))));
     let now = site.cluster_now(&*rows)?;
     // A date in the future came from wrong clocks.
-    Ok(since.is_some_and(|since| !(-DAY_MS..ROUTINE_MS).contains(&now.ms_since(since)))
-        && site.rules_support_forks()?)
+    Ok(since.is_some_and(|since| !(-DAY_MS..ROUTINE_MS).contains(&now.ms_since(since))))
 }
 
 /// Returns the number of good bytes and the number of damaged items.

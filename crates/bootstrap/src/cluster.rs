@@ -126,7 +126,8 @@ impl NewClusterSecrets {
             genesis: [0; 32],
         };
         let voters = terms.voters.iter().map(|voter| node_id_at(*voter)).collect();
-        let extension = genesis::LaterGenesisFields { kek: self.key_encryption_key().id(), rules: Some(rules::NEWEST) };
+        let extension =
+            genesis::LaterGenesisFields { kek: self.key_encryption_key().id(), rules: Some(rules::CURRENT) };
         Genesis { create, class, nodes, voters, extension: Some(encode(&extension).into()) }
     }
 

@@ -112,11 +112,7 @@ fn command_with_codes(rows: &dyn Rows, command: &Command) -> Result<Option<Comma
             let Some(item) = row.items.first() else { return Ok(None) };
             let Some(profile) = profile_of_item(rows, *item)? else { return Ok(None) };
             let words = words::act_words(&profile, row.act);
-            let of_papers = if crate::base::rules::Rules::read(rows)?.accepts_paper_field_aliases() {
-                words::act_paperwork_words(&profile, row.act)
-            } else {
-                Vec::new()
-            };
+            let of_papers = words::act_paperwork_words(&profile, row.act);
             let of_other_forms = aliases_of_register_fields(rows, &row)?;
             let code = |name: &str| {
                 let own = [&words, &of_papers]
@@ -203,9 +199,6 @@ fn encode_upload_labels(rows: &dyn Rows, open: &OpenUpload) -> Result<Option<Ope
 /// What any form of any agency calls the fields of this request's register. Clients show one word for each code, and it
 /// may be another form's.
 fn aliases_of_register_fields(rows: &dyn Rows, request: &RequestRow) -> Result<Vec<Word>, Stop> {
-    if !crate::base::rules::Rules::read(rows)?.knows_field_words_of_all_forms() {
-        return Ok(Vec::new());
-    }
     let registered = act_rule_of_request(rows, request)?.registered;
     let profiles = all_rows(&PROFILES, rows)?;
     let all = profiles.iter().flat_map(|row| words::profile_words(&row.profile));

@@ -36,7 +36,7 @@ pub fn apply(rows: &mut dyn Rows, context: &CommandContext, command: &Command) -
     apply_with_ledger(rows, context, command, |_, _| Ok(None))
 }
 
-/// Like [`apply()`], with a way to read earlier records from the ledger, which an upgrade of the rules needs.
+/// Like [`apply()`], with a way to read earlier records from the ledger, which the fills after an upgrade need.
 pub fn apply_with_ledger(
     rows: &mut dyn Rows,
     context: &CommandContext,
@@ -78,14 +78,13 @@ pub fn apply_with_ledger(
         Ok(answer) => {
             let records = decision.records;
             let wall = decision.wall;
-            let rules = decision.rules;
             let changes = overlay.into_changes();
             // The audit digest needs the old rows, so it is computed before `indexes::write_changes_and_update_indexes` overwrites them.
             let sum = digest::sum_after_changes(&*rows, &changes)?;
             indexes::write_changes_and_update_indexes(
                 rows,
                 changes,
-                &Entry { rules, seq: context.next_seq, wall, records: &records },
+                &Entry { seq: context.next_seq, wall, records: &records },
             )?;
             if let Some(sum) = sum {
                 // Write the sum last: the command's own changes may include the digest's row, with the old sum.

@@ -25,7 +25,6 @@ use crate::{
     base::{
         check::check_required_field,
         record::{Fact, Facts},
-        rules::Rules,
         step::Stop,
     },
     item::{index::IndexCoverage, loss},
@@ -254,14 +253,6 @@ pub struct VerifyArchive {
     pub name: String,
 }
 
-impl ProposeArchive {
-    pub(crate) fn min_rules_version(&self) -> Rules {
-        let is_new =
-            |settings: &ArchiveSettings| settings.has_hash_mark_prefix() || settings.bucket_retention_ms.is_some();
-        Rules(if self.settings.as_ref().is_some_and(is_new) { 5 } else { 4 })
-    }
-}
-
 impl ArchiveRegister {
     pub fn read(rows: &(impl Rows + ?Sized)) -> Result<Self, RowError> {
         Ok(REGISTER.read(rows, &())?.unwrap_or_default())
@@ -344,9 +335,8 @@ pub(crate) fn key_erasure_facts(rows: &dyn Rows, order: RecordSeq) -> Result<Fac
     let mut told = BTreeMap::<Fact, Vec<String>>::new();
     let register = ArchiveRegister::read(rows)?;
     register.abandoned.into_keys().for_each(|name| told.entry(Fact::ArchivesHolding).or_default().push(name));
-    let tells_lag = Rules::read(rows)?.knows_cluster_histories();
     for row in register.archives.into_iter().filter(|row| row.id < order) {
-        if tells_lag && row.head.is_some_and(|head| head.records <= order.0) {
+        if row.head.is_some_and(|head| head.records <= order.0) {
             told.entry(Fact::ArchivesBehind).or_default().push(row.name.clone());
         }
         let (fact, text) = match row.erasures.iter().find(|erasure| (erasure.first..=erasure.last).contains(&order)) {
@@ -376,9 +366,6 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeArchive) -> 
     check_required_field(msg!("the-reason"), &command.reason, Rule::C3)?;
     if let Some(settings) = &command.settings {
         ArchiveSettings::check_name(&command.name)?;
-        if settings.has_hash_mark_prefix() && !decision.rules.knows_cluster_histories() {
-            return Err(Refusal::invalid(msg!("archive-place-invalid")).into());
-        }
         settings.validate(decision.read_cluster_row()?.trial)?;
     }
     let mut register = ArchiveRegister::read(&*decision.rows)?;
@@ -407,16 +394,14 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
     match (register.archives.iter().position(|row| row.name == said.name), said.settings.clone()) {
         (Some(at), Some(settings)) => {
             // A copy may lack objects, and has lost its locks.
-            if decision.rules.knows_cluster_histories() && register.archives[at].settings.place != settings.place {
+            if register.archives[at].settings.place != settings.place {
                 lanes::begin_read_back(&mut register.archives[at], decision.next_seq());
             }
             // An archive that goes back to a place takes care of it again.
-            if decision.rules.knows_cluster_histories() {
-                let own = format!("{}@", said.name);
-                let id = register.archives[at].id.0;
-                let is_own = |name: &str| name.strip_prefix(&own).and_then(|seq| seq.parse::<u64>().ok()) > Some(id);
-                register.abandoned.retain(|name, place| !is_own(name) || *place != settings.place);
-            }
+            let own = format!("{}@", said.name);
+            let id = register.archives[at].id.0;
+            let is_own = |name: &str| name.strip_prefix(&own).and_then(|seq| seq.parse::<u64>().ok()) > Some(id);
+            register.abandoned.retain(|name, place| !is_own(name) || *place != settings.place);
             register.archives[at].settings = settings;
             register.archives[at].troubles.clear();
         }
@@ -476,9 +461,6 @@ fn refuse_removing_needed_archive(
 ) -> Result<(), Stop> {
     let removed = register.archives.iter().find(|row| row.name == said.name && said.settings.is_none());
     let Some(removed) = removed else { return Ok(()) };
-    if !decision.rules.knows_cluster_histories() {
-        return Ok(());
-    }
     let rows = &*decision.rows;
     if !removed.forks.values().all(forks::Fork::is_discarded) {
         refuse!(WrongState, Rule::G1, msg!("archive-has-other-history"), msg!("hint-archive-discard-first"));

@@ -18,7 +18,7 @@ use crate::{
         bytes::{self, BackfillPosition, CAUGHT_UP},
         tombstone::TOMBSTONES,
     },
-    keeping::{asked, restriction, standing, twins},
+    keeping::{asked, restriction, standing},
     registers::decision::Decision,
     request::{
         self, REQUESTS_DUE,
@@ -99,19 +99,16 @@ pub(crate) fn backfill_next_page(decision: &mut Decision<'_>) -> Result<(), Stop
     Ok(())
 }
 
-/// Earlier rules sealed a removed secret again as an ordinary item, and restricted no twin.
+/// Earlier rules sealed a removed secret again as an ordinary item.
 fn index_item_and_restrict_if_secret(decision: &mut Decision<'_>, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
     let is_telling = bytes::are_enough_to_identify(item.original.size_bytes, item.description.is_companion());
     if is_telling
         && let Some((removed, _)) = standing::find_removed_item_with_bytes(&*decision.rows, item.original.blake3)?
     {
         report::record_secret_sighting(decision, id, &item.sent_by, Some(&item.description.device))?;
-        if decision.rules.protects_whole_recordings() {
-            restriction::restrict_as_suspected_secret(decision, id, &format!("= {removed}"), &item.sent_by)?;
-        }
+        restriction::restrict_as_suspected_secret(decision, id, &format!("= {removed}"), &item.sent_by)?;
     }
     bytes::index_digests_and_link_companion(decision.rows, id, item);
-    twins::spread_secret_to_twins(decision, id, &item.sent_by)?;
     Ok(strays::index_if_camera_unregistered(decision.rows, id, item)?)
 }
 

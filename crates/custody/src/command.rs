@@ -5,13 +5,11 @@ use std::collections::BTreeMap;
 use strongroom_profile::act::Act;
 use strongroom_types::{
     CorrectionId, ItemId, RecordSeq, Refusal, SessionId, ToMessage, UnixMillis, UploadEpoch, limits,
-    media_facts::Finding,
 };
 
 use crate::{
     base::{
         record::{Fact, Value},
-        rules::Rules,
         step::Stop,
     },
     disposal::{self, BatchRow, removal::RemovalRow},
@@ -30,7 +28,7 @@ use crate::{
 /// Makes [`Command`] of the table in the crate `declarations`, and exports the struct of each command from here.
 macro_rules! commands {
     ($(
-        $number:tt $name:ident [$($module:ident)+] $rule:ident [$($boxed:ident)?] $since:tt [$act:tt $($_act:tt)?]
+        $number:tt $name:ident [$($module:ident)+] $rule:ident [$($boxed:ident)?] [$act:tt $($_act:tt)?]
         [$about:tt $($_about:tt)?] [$answer:ident $($_answer:ident)?] [$($full_disk:ident)?] [$($signed:ident)?];
     )*) => {
         $(pub use crate::$($module)::+::$name;)*
@@ -51,12 +49,6 @@ macro_rules! commands {
         impl Command {
             /// The number of every command in log entries.
             pub const NUMBERS: &[u16] = &[$($number),*];
-
-            /// The first rules version that knows it. A replica with older rules cannot read it.
-            #[must_use]
-            pub fn first_rules(&self) -> Rules {
-                match self {$(Self::$name(_says) => commands!(@since _says $since),)*}
-            }
 
             /// The act that its record names.
             #[must_use]
@@ -85,9 +77,6 @@ macro_rules! commands {
     (@type $name:ident) => { $name };
     (@flag on_full_disk) => { true };
     (@flag) => { false };
-    (@since $says:ident $version:literal) => {
-        Rules($version)
-    };
     (@act $says:ident $act:ident) => {
         Act::$act
     };
@@ -113,32 +102,6 @@ macro_rules! commands {
 }
 
 strongroom_declarations::commands!(commands);
-
-fn min_rules_for_upload(open: &OpenUpload) -> Rules {
-    if open.description.dark_and_silent_spans().next().is_some() {
-        Rules(6)
-    } else if open.description.sender_reported_findings().any(|finding| finding >= Finding::FirstChapterTime) {
-        Rules(5)
-    } else if open.description.sender_reported_findings().any(Finding::is_found_only_by_station) {
-        Rules(4)
-    } else if open.recovers.is_some() {
-        Rules(3)
-    } else {
-        Rules(1)
-    }
-}
-
-fn min_rules_for_hold(place: &PlaceHold) -> Rules {
-    place.scope.min_rules_version()
-}
-
-fn min_rules_for_docking(DockDevice { docking, .. }: &DockDevice) -> Rules {
-    match &docking.at_station {
-        Some(at) if at.via_folder.is_some() => Rules(4),
-        None if docking.offset_ms.is_some() => Rules(1),
-        Some(_) | None => Rules(3),
-    }
-}
 
 /// The beginning of a text: one that is too long is refused, and its record need not be as long.
 fn truncate_text(text: &str, chars_max: usize) -> String {

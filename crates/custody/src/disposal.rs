@@ -13,7 +13,6 @@
 
 pub(crate) mod batches;
 mod burial;
-mod earlier;
 pub mod erasure;
 mod judgement;
 pub(crate) mod numbers;
@@ -39,7 +38,7 @@ use crate::{
     base::{
         check::{self, check_reason, join_names},
         clock,
-        record::{Fact, Facts},
+        record::{self, Fact, Facts},
         step::{DisposalStepRow, Stop},
     },
     field::strays,
@@ -141,7 +140,7 @@ fn propose_batch(
         let unit = item.description.unit;
         units.insert(unit.clone());
         let known = keeping::protection::current_restriction_seqs(&*decision.rows, &[proposed.item])?;
-        let listed = BatchItemRow { basis: basis.clone(), unit, fate: ItemFate::Listed, known };
+        let listed = BatchItemRow { basis: basis.clone(), unit, fate: ItemFate::Listed, known: Some(known) };
         DISPOSAL_ITEMS.write(decision.rows, &(row.id, proposed.item), &listed);
         DISPOSAL_BY_ITEM.write(decision.rows, &proposed.item, &row.id);
     }
@@ -327,7 +326,7 @@ fn dispose_of_batch(
     erasure::write_erase_order(decision.rows, seq, Some(row.id), list)?;
     // Both write the fact `form`. The first replaces it and the second appends, so they cannot change places.
     facts.extend(staying::staying_items_facts(decision, &gone)?);
-    awaited.add_scope_facts(decision, &execution, &mut facts);
+    awaited.add_scope_facts(&execution, &mut facts);
     decision.append_record(Act::DisposalExecute, Rule::C4, gone, facts);
 
     for DroppedItem { id, refusal, .. } in judged.dropped {
@@ -350,7 +349,7 @@ fn tombstone_or_drop_items(
     }
     for DroppedItem { id, listed, refusal } in &judged.dropped {
         DISPOSAL_BY_ITEM.remove(decision.rows, id);
-        let fate = ItemFate::Dropped(decision.rules.refusal_for_storage(refusal.clone()));
+        let fate = ItemFate::Dropped(record::refusal_for_storage(refusal.clone()));
         DISPOSAL_ITEMS.write(decision.rows, &(batch, *id), &BatchItemRow { fate, ..listed.clone() });
     }
     Ok(())

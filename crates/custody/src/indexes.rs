@@ -22,7 +22,7 @@ use crate::{
         cluster::COUNTERS,
         names::{self, Register},
         record::Record,
-        rules::Rules,
+        rules,
         step::Stop,
         subtable::{Number, SHARED, Subtable},
     },
@@ -30,7 +30,7 @@ use crate::{
     field::activity::ACTIVITIES,
     holders,
     item::{bytes, companion, index, quota, tombstone::TOMBSTONES},
-    keeping::{case::CASES, hold::HOLDS, standing},
+    keeping::{case::CASES, hold::HOLDS},
     pending,
     registers::{access::PRINCIPALS, decision::Decision, equipment::DEVICES, unit::UNITS},
     request,
@@ -50,8 +50,6 @@ pub struct FillIndex {}
 pub struct Index {
     /// As the status and the metrics show it.
     pub name: &'static str,
-    /// The first rules version that keeps it.
-    pub since: Rules,
     /// The rows that filling makes, its own progress included: tables, each with a prefix of keys. Rows that also hold
     /// something of their own, such as where an archive has put an item, are not among them.
     pub rows: &'static [(TableId, &'static [u8])],
@@ -64,7 +62,6 @@ pub struct Index {
 
 /// A command that was granted.
 pub(crate) struct Entry<'a> {
-    pub(crate) rules: Rules,
     /// Of its first record.
     pub(crate) seq: RecordSeq,
     pub(crate) wall: UnixMillis,
@@ -74,7 +71,7 @@ pub(crate) struct Entry<'a> {
 type Changes = BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>;
 
 /// Looks at the rows before the changes are written, and gives what is to be done after that.
-type Follow = fn(&dyn Rows, &Changes, Rules) -> Result<Update, RowError>;
+type Follow = fn(&dyn Rows, &Changes) -> Result<Update, RowError>;
 
 type Update = Box<dyn FnOnce(&mut dyn Rows, &Entry<'_>) -> Result<(), RowError>>;
 
@@ -82,7 +79,6 @@ type Update = Box<dyn FnOnce(&mut dyn Rows, &Entry<'_>) -> Result<(), RowError>>
 pub(crate) const OF_CATALOGUE: &[Index] = &[
     Index {
         name: "times",
-        since: Rules(1),
         rows: &[(index::ITEMS_BY_DEVICE.id, &[]), (index::ITEMS_BY_TIME.id, &[]), (index::INDEXED.id, &[])],
         follow: None,
         fill: |decision| Ok(index::backfill_next_page(decision.rows)?),
@@ -90,7 +86,6 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
     },
     Index {
         name: "quotas",
-        since: Rules(4),
         rows: &[],
         follow: None,
         fill: |decision| Ok(quota::backfill_next_page(decision.rows)?),
@@ -98,7 +93,6 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
     },
     Index {
         name: "search",
-        since: Rules(1),
         rows: &[
             (filing::CARDS.id, &[]),
             (filing::POSTINGS.id, &[]),
@@ -107,7 +101,7 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
             (filing::ITEMS_BY_AGE.id, &[]),
             (filing::FILED.id, &[]),
         ],
-        follow: Some(|before, changes, _| {
+        follow: Some(|before, changes| {
             let touched = filing::affected_items(before, changes)?;
             Ok(Box::new(|rows, _| filing::update_index(rows, touched)))
         }),
@@ -116,7 +110,6 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
     },
     Index {
         name: "names",
-        since: Rules(4),
         rows: &[(names::SPELLINGS.id, &[]), (names::LOOK_ALIKES.id, &[]), (names::FILED.id, &[])],
         follow: None,
         fill: backfill_name_index_pages,
@@ -124,7 +117,6 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
     },
     Index {
         name: "copies",
-        since: Rules(1),
         rows: &[],
         follow: Some(plan_archive_and_copy_order_update),
         fill: |decision| Ok(copies::backfill_and_sweep_next_page(decision)?),
@@ -132,9 +124,8 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
     },
     Index {
         name: "bytes",
-        since: Rules(5),
         rows: &[(bytes::ITEMS_BY_BYTES.id, &[]), (bytes::ITEMS_BY_SHA256.id, &[]), (bytes::CAUGHT_UP.id, &[])],
-        follow: Some(|_, changes, _| {
+        follow: Some(|_, changes| {
             let requests = request::open::changed_requests(changes)?;
             Ok(Box::new(move |rows, entry| {
                 requests.iter().try_for_each(|row| request::open::update_requested_items_index(rows, row, entry.wall))
@@ -145,7 +136,6 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
     },
     Index {
         name: "recordings",
-        since: Rules(6),
         rows: &[
             (SHARED.id, &[Number::NamedByActivity as u8]),
             (SHARED.id, &[Number::TargetsByItem as u8]),
@@ -158,7 +148,6 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
     },
     Index {
         name: "namesakes",
-        since: Rules(6),
         rows: &[(SHARED.id, &[Number::NamesakesFiled as u8])],
         follow: None,
         fill: |decision| Ok(companion::earlier::backfill_next_page(decision.rows)?),
@@ -166,7 +155,6 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
     },
     Index {
         name: "mergers",
-        since: Rules(6),
         rows: &[],
         follow: Some(mergers::plan_refiling_for_ended_units),
         fill: |decision| Ok(mergers::reindex_next_page_of_ended_units(decision.rows)?),
@@ -174,7 +162,6 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
     },
     Index {
         name: "protections",
-        since: Rules(7),
         rows: &[(SHARED.id, &[Number::DecisionsReviewed as u8])],
         follow: None,
         fill: review::restore_protections_next_page,
@@ -182,7 +169,6 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
     },
     Index {
         name: "ties",
-        since: Rules(7),
         rows: &[(SHARED.id, &[Number::TiesFiled as u8])],
         // The index of recordings files a changed item again, because it must know of the new ties.
         follow: None,
@@ -195,9 +181,8 @@ pub(crate) const OF_CATALOGUE: &[Index] = &[
 pub(crate) const OF_WORK: &[Index] = &[
     Index {
         name: "starts",
-        since: Rules(5),
         rows: &[(starts::STARTS.id, &(starts::StartKind::Activities as u64).to_be_bytes()), (starts::FILED.id, &[])],
-        follow: Some(|before, changes, _| {
+        follow: Some(|before, changes| {
             let touched = starts::affected_rows(before, changes)?;
             Ok(Box::new(|rows, _| touched.update_index(rows)))
         }),
@@ -206,9 +191,8 @@ pub(crate) const OF_WORK: &[Index] = &[
     },
     Index {
         name: "tasks",
-        since: Rules(5),
         rows: &[(pending::PENDING.id, &[]), (pending::UNCHECKED.id, &[]), (pending::FILED.id, &[])],
-        follow: Some(|before, changes, _| {
+        follow: Some(|before, changes| {
             let touched = pending::affected_rows(before, changes)?;
             Ok(Box::new(|rows, _| touched.update_index(rows)))
         }),
@@ -221,24 +205,22 @@ pub fn all_indexes() -> impl Iterator<Item = &'static Index> {
     OF_CATALOGUE.iter().chain(OF_WORK)
 }
 
-/// The indexes of the rules in force that are not whole, in the order in which [`FillIndex`] takes them.
+/// The indexes that are not whole, in the order in which [`FillIndex`] takes them.
 pub fn list_unfilled(rows: &dyn Rows) -> Result<Vec<(&'static Index, Progress)>, RowError> {
-    let rules = Rules::read(rows)?;
     let mut found = Vec::new();
     // An empty cluster learns only at its next tick that it has nothing to fill.
     let has_items = COUNTERS.read(rows, &())?.is_some_and(|counters| counters.items > 0);
     if has_items || !TOMBSTONES.scan(rows, &(), None, 1)?.is_empty() {
-        for index in all_indexes().filter(|index| index.since.0 <= rules.0) {
+        for index in all_indexes() {
             found.extend((index.progress)(rows)?.map(|progress| (index, progress)));
         }
     }
     Ok(found)
 }
 
-/// When the leader began to fill the indexes of the rules in force.
+/// When the leader began to fill the indexes after the last upgrade.
 pub fn filling_since(rows: &dyn Rows) -> Result<Option<UnixMillis>, RowError> {
-    let rules = Rules::read(rows)?;
-    Ok(FILLING_SINCE.read(rows, ())?.filter(|(version, _)| *version == rules.0).map(|(_, since)| since))
+    Ok(FILLING_SINCE.read(rows, ())?.filter(|(version, _)| *version == rules::CURRENT).map(|(_, since)| since))
 }
 
 /// Returns the number of pages that it has filled.
@@ -246,7 +228,7 @@ pub(crate) fn fill_first_unfilled_index(decision: &mut Decision<'_>, _: &FillInd
     decision.require_calling_node()?;
     let Some((index, _)) = list_unfilled(&*decision.rows)?.into_iter().next() else { return Ok(0) };
     if filling_since(&*decision.rows)?.is_none() {
-        FILLING_SINCE.write(decision.rows, (), &(decision.rules.0, decision.wall));
+        FILLING_SINCE.write(decision.rows, (), &(rules::CURRENT, decision.wall));
     }
     (index.fill)(decision).map(|()| 1)
 }
@@ -257,8 +239,8 @@ pub(crate) fn write_changes_and_update_indexes(
     changes: Changes,
     entry: &Entry<'_>,
 ) -> Result<(), RowError> {
-    let following = all_indexes().filter(|index| index.since.0 <= entry.rules.0).filter_map(|index| index.follow);
-    let updates = following.map(|follow| follow(rows, &changes, entry.rules)).collect::<Result<Vec<_>, _>>()?;
+    let following = all_indexes().filter_map(|index| index.follow);
+    let updates = following.map(|follow| follow(rows, &changes)).collect::<Result<Vec<_>, _>>()?;
     for ((table, key), value) in changes {
         match value {
             Some(value) => rows.write(table, &key, value),
@@ -270,21 +252,16 @@ pub(crate) fn write_changes_and_update_indexes(
 
 /// Fills the next page of each.
 pub(crate) fn fill_next_pages(decision: &mut Decision<'_>, indexes: &[Index]) -> Result<(), Stop> {
-    let rules = decision.rules;
-    indexes.iter().filter(|index| index.since.0 <= rules.0).try_for_each(|index| (index.fill)(decision))
+    indexes.iter().try_for_each(|index| (index.fill)(decision))
 }
 
-fn plan_archive_and_copy_order_update(before: &dyn Rows, changes: &Changes, rules: Rules) -> Result<Update, RowError> {
-    // From version 6 on, the index of recordings passes restrictions on.
-    let items =
-        if rules == Rules(5) { standing::affected_items(before, changes)? } else { copies::changed_items(changes) };
+fn plan_archive_and_copy_order_update(_: &dyn Rows, changes: &Changes) -> Result<Update, RowError> {
+    // The index of recordings passes restrictions on to other items.
+    let items = copies::changed_items(changes);
     Ok(Box::new(move |rows, entry| {
         copies::update_archives_after_command(rows, &items, (entry.seq, entry.wall))?;
-        if rules.tracks_item_status_and_holder_copies() {
-            holders::update_copy_orders(rows, &items)?;
-            lag::count_unarchived_urgent_decision(rows, entry.seq, entry.records)?;
-        }
-        Ok(())
+        holders::update_copy_orders(rows, &items)?;
+        lag::count_unarchived_urgent_decision(rows, entry.seq, entry.records)
     }))
 }
 

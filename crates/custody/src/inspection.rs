@@ -24,7 +24,6 @@ use crate::{
         check::{check_required_field, check_text_length, render_form_fields},
         cluster::newest_first_key,
         record::{Fact, Facts},
-        rules::Rules,
         scan,
         step::Stop,
     },
@@ -72,16 +71,6 @@ impl std::fmt::Display for InspectionId {
         match self {
             Self::Draw(draw) => draw.fmt(f),
             Self::Target(seq) => seq.fmt(f),
-        }
-    }
-}
-
-impl InspectionId {
-    /// Its name in a refusal. Earlier rules doubled the `#`, and their records must come out the same.
-    pub(crate) fn name_in_refusals(self, rules: Rules) -> String {
-        match self {
-            Self::Target(seq) if !rules.has_specific_refusal_causes() => format!("#{seq}"),
-            Self::Draw(_) | Self::Target(_) => self.to_string(),
         }
     }
 }
@@ -321,7 +310,7 @@ pub(crate) fn record_item_result(decision: &mut Decision<'_>, command: &RecordRe
     let subject = read_subject(&*decision.rows, command.of)?;
     draw::check_unit_or_agency_rights(&who, subject.unit.as_ref())?;
     if !subject.items.contains(&command.item) {
-        let inspection = command.of.name_in_refusals(decision.rules);
+        let inspection = command.of.to_string();
         refuse!(
             NotFound,
             Rule::C7,
@@ -378,7 +367,7 @@ pub(crate) fn record_item_result(decision: &mut Decision<'_>, command: &RecordRe
 pub(crate) fn report_rectified(decision: &mut Decision<'_>, command: &AnswerRectification) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::InspectionRectify)?;
     let key = (command.of, command.item, command.entry);
-    let inspection = command.of.name_in_refusals(decision.rules);
+    let inspection = command.of.to_string();
     let unknown =
         || Refusal::not_found(msg!("the-inspection-entry", entry = command.entry, item = command.item, inspection));
     let mut row = INSPECTION_RESULTS.read(decision.rows, &key)?.ok_or_else(unknown)?;

@@ -3,7 +3,6 @@
 pub mod bytes;
 pub(crate) mod companion;
 pub mod derived;
-mod earlier;
 pub(crate) mod ending;
 pub(crate) mod history;
 pub mod index;
@@ -29,7 +28,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{rules::Rules, step::Stop},
+    base::step::Stop,
     item::recording::{MemberRelation, Recording},
     rulebook::minimum_retention::Retention,
 };
@@ -347,9 +346,6 @@ pub(crate) fn recording_quarantine_refusal(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
 ) -> Result<Option<Refusal>, RowError> {
-    if !Rules::read(rows)?.ties_companions_by_every_name() {
-        return earlier::recording_quarantine_refusal(rows, id);
-    }
     let part = trace::read_item_or_trace(rows, id)?;
     let named = part.as_ref().and_then(|part| derived::film_named_by_companion(&part.item.description));
     let own = part.map(|part| derived::films_or_original_of(rows, id, &part)).transpose()?.unwrap_or_default();

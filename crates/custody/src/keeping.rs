@@ -19,7 +19,6 @@ pub mod shared;
 pub(crate) mod spellings;
 pub mod standing;
 pub mod transfer;
-pub(crate) mod twins;
 pub mod withdrawal;
 
 use std::collections::BTreeSet;
@@ -207,27 +206,26 @@ pub(crate) fn set_trigger(decision: &mut Decision<'_>, command: &TriggerItem) ->
         false => BTreeSet::new(),
     };
     if activities.is_empty() {
-        if !command.whole_activity && decision.rules.extends_holds_to_later_activities() {
+        if !command.whole_activity {
             shared::ONLY_THIS.write(decision.rows, (command.item, trigger.seq), &());
         }
         // One that was meant for this item alone does not say the same as one that reaches later activities.
-        let may_widen = command.whole_activity && decision.rules.accumulates_protections();
         let mut as_wide = Vec::new();
         for standing in &row.triggers {
-            if !may_widen || shared::ONLY_THIS.read(&*decision.rows, (command.item, standing.seq))?.is_none() {
+            if !command.whole_activity
+                || shared::ONLY_THIS.read(&*decision.rows, (command.item, standing.seq))?.is_none()
+            {
                 as_wide.push(standing.clone());
             }
         }
-        shared::refuse_repeated_trigger(decision.rules, &as_wide, &trigger, msg!("the-item", item = command.item))?;
+        shared::refuse_repeated_trigger(&as_wide, &trigger, msg!("the-item", item = command.item))?;
         check_item_mark_limit(row.triggers.len(), "triggers")?;
         row.triggers.push(trigger);
         KEEPING.write(decision.rows, &command.item, &row);
     } else {
-        let set = shared::set_trigger(decision.rows, activities, &trigger)?;
-        facts.insert(Fact::Activity, shared::join_activity_names(&set).into());
-        if let Some(activity) = set.first()
-            && decision.rules.extends_holds_to_later_activities()
-        {
+        shared::set_trigger(decision.rows, &activities, &trigger)?;
+        facts.insert(Fact::Activity, shared::join_activity_names(&activities).into());
+        if let Some(activity) = activities.first() {
             shared::TRIGGERED_THROUGH.write(
                 decision.rows,
                 (command.item, trigger.seq),

@@ -100,7 +100,7 @@ pub(crate) fn mark_lost_and_readable_chunks(decision: &mut Decision<'_>, command
             LossRow { chunks, ..row }
         } else {
             // The mark of an erased item only ends its repair.
-            marked.extend((!loss::is_explained_by_erasure(&*decision.rows, &item)?).then_some(*id));
+            marked.extend((!item.was_erased_before_restore()).then_some(*id));
             let found_at = decision.wall;
             let seq = decision.next_seq();
             LossRow { item: *id, chunks, found_at, seq, signatures: Vec::new(), reason: String::new() }
@@ -129,17 +129,12 @@ pub(crate) fn recover_lost_chunks(decision: &mut Decision<'_>, command: &Recover
     decision.require_calling_node()?;
     let id = command.item;
     let runs = &command.step.runs;
-    let overtaken = if decision.rules.knows_cluster_histories() {
-        relocation::overtaken_refusal
-    } else {
-        relocation::chunks_differ_refusal
-    };
-    if decision.rules.knows_cluster_histories() && ITEMS.read(&*decision.rows, &id)?.is_none() {
-        return Err(overtaken(id).into());
+    if ITEMS.read(&*decision.rows, &id)?.is_none() {
+        return Err(relocation::overtaken_refusal(id).into());
     }
     let item = read_sealed(&*decision.rows, id)?;
     unanswered::possible_erasure_refusal(&*decision.rows, item.seq)?.map_or(Ok(()), Err)?;
-    if loss::is_explained_by_erasure(&*decision.rows, &item)? {
+    if item.was_erased_before_restore() {
         return Err(crate::item::quarantine_refusal(id, &item).into());
     }
     let copy = UPLOADS.read(&*decision.rows, &command.upload)?.filter(|copy| copy.repeats == Some(id));
@@ -149,12 +144,12 @@ pub(crate) fn recover_lost_chunks(decision: &mut Decision<'_>, command: &Recover
             (Fact::Archive, ArchiveRegister::read(&*decision.rows)?.find_by_id(archive)?.name.as_str().into())
         }
         (None, Some(copy)) => (Fact::Principal, Value::from(&copy.opened_by)),
-        (None, None) => return Err(overtaken(id).into()),
+        (None, None) => return Err(relocation::overtaken_refusal(id).into()),
     };
     for run in runs {
         relocation::current_volume_of_chunk(&*decision.rows, id, run)?;
         if !loss::is_chunk_lost(&*decision.rows, id, run.first)? {
-            return Err(overtaken(id).into());
+            return Err(relocation::overtaken_refusal(id).into());
         }
     }
     let count = relocation::move_chunks_in_manifest(decision.rows, id, runs)?;
@@ -189,8 +184,7 @@ pub(crate) fn sign_write_off(decision: &mut Decision<'_>, command: &WriteOff) ->
             let message = msg!("item-has-no-open-loss", item = id);
             refuse!(WrongState, Rule::G1, message, msg!("hint-list-losses"));
         };
-        if decision.rules.knows_cluster_histories()
-            && !command.archived_too
+        if !command.archived_too
             && let Some(archive) = copies::archives_with_all_chunks(&*decision.rows, *id)?.first()
         {
             let message = msg!("write-off-of-archived", item = id, archive);

@@ -18,7 +18,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{clock, cluster::newest_first_key, rules::Rules, step::Stop},
+    base::{clock, cluster::newest_first_key, step::Stop},
     disposal::{BatchState, DISPOSALS},
     field::{
         activity::{ACTIVITIES, ACTIVITIES_BY_UNIT, ITEM_TIMES, row::ActivityRow},
@@ -132,7 +132,7 @@ impl OpenTaskKey {
 /// Whether every open row of a table is listed. If not, readers go through the table itself.
 pub(crate) fn is_table_indexed(rows: &dyn Rows, table: TableId) -> Result<bool, RowError> {
     let done = FILED.read(rows, &())?.unwrap_or_default().tables;
-    Ok(TABLES.iter().take(done.into()).any(|done| *done == table) && Rules::read(rows)?.indexes_tasks())
+    Ok(TABLES.iter().take(done.into()).any(|done| *done == table))
 }
 
 /// The requests that may be a task. None until all are listed, or if they are too many to be read at once.

@@ -115,8 +115,8 @@ pub(crate) fn submit(decision: &mut Decision<'_>, command: &SubmitRequest) -> Re
         uses: 0,
         steps: Vec::new(),
         paper: None,
-        known: protection::current_restriction_seqs(&*decision.rows, &command.items)?,
-        has_uses_per_item: command.act == RequestAct::View && decision.rules.counts_view_uses_per_item(),
+        known: Some(protection::current_restriction_seqs(&*decision.rows, &command.items)?),
+        has_uses_per_item: command.act == RequestAct::View,
         checks: Vec::new(),
     };
     register::refuse_outside_applicant(&*decision.rows, &row, &rule, &row.fields)?;
@@ -165,7 +165,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveRequest) -> 
         mandate: office.mandate,
         paper: None,
         oral: None,
-        known: protection::current_restriction_seqs(&*decision.rows, &row.items)?,
+        known: Some(protection::current_restriction_seqs(&*decision.rows, &row.items)?),
     };
     add_approval_and_grant_if_complete(decision, &mut row, &rule, Act::RequestApprove, approval)?;
     Ok(row)
@@ -180,10 +180,8 @@ pub(crate) fn add_approval_and_grant_if_complete(
     approval: ApprovalRow,
 ) -> Result<RecordSeq, Stop> {
     refuse_ended_approvals(&*decision.rows, row)?;
-    if decision.rules.ends_all_decisions_by_validity() {
-        // One more approval would succeed and give nothing.
-        reading::why_unusable(&*decision.rows, row)?.map_or(Ok(()), Err)?;
-    }
+    // One more approval would succeed and give nothing.
+    reading::why_unusable(&*decision.rows, row)?.map_or(Ok(()), Err)?;
     let mut facts = request_facts(row);
     approval.add_facts(act, &mut facts);
     let items = row.items.iter().copied().chain(approval.paper.as_ref().map(|paper| paper.form)).collect();
@@ -481,11 +479,8 @@ pub(crate) fn read_pending(decision: &mut Decision<'_>, id: RequestId) -> Result
     let rule = act_rule_of_request(&*decision.rows, &row)?;
     match status_at(&row, &rule, decision.wall) {
         RequestStatus::Pending => Ok((row, rule)),
-        RequestStatus::Approved if decision.rules.has_specific_refusal_causes() => {
-            Err(already_approved_refusal(decision, &row, &rule)?.into())
-        }
-        RequestStatus::Approved
-        | RequestStatus::Rejected
+        RequestStatus::Approved => Err(already_approved_refusal(decision, &row, &rule)?.into()),
+        RequestStatus::Rejected
         | RequestStatus::Expired
         | RequestStatus::Spent
         | RequestStatus::Withdrawn

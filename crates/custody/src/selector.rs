@@ -12,7 +12,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{rules::Rules, step::Stop},
+    base::step::Stop,
     field::{
         activity::{
             self, ACTIVITIES,
@@ -34,7 +34,6 @@ use crate::{
 /// Queries, prepared once for many items.
 pub struct QueryMatcher {
     queries: Vec<Prepared>,
-    rules: Rules,
     owners: OwningUnitFinder,
 }
 
@@ -78,7 +77,7 @@ impl QueryMatcher {
             let units = query.unit.as_ref().map(|unit| related[unit].clone()).unwrap_or_default();
             prepared.push(Prepared { units, labels, words: wanted(&query.text, &Field::ALL)?, query });
         }
-        Ok(Self { queries: prepared, rules: Rules::read(rows)?, owners: OwningUnitFinder::default() })
+        Ok(Self { queries: prepared, owners: OwningUnitFinder::default() })
     }
 
     /// The units whose minimum an item has: those whose holds cover it, though not always their successors.
@@ -103,10 +102,7 @@ impl QueryMatcher {
         activities: &BTreeSet<ActivityId>,
     ) -> Result<Vec<usize>, RowError> {
         let mut found = Vec::new();
-        if self.queries.is_empty() || !self.rules.matches_holds_on_past_values() {
-            for (index, one) in self.queries.iter().enumerate() {
-                found.extend(one.query.covers_under_earlier_rules(rows, item, activities)?.then_some(index));
-            }
+        if self.queries.is_empty() {
             return Ok(found);
         }
         let times = activity::item_times(rows, id)?;

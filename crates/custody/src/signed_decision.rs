@@ -32,7 +32,7 @@ trait Signed {
 }
 
 macro_rules! asked {
-    ($($_number:tt $name:ident $_module:tt $_rule:tt $_boxed:tt $_since:tt $_act:tt $_about:tt $_answer:tt $_disk:tt [$($signed:tt)?];)*) => {
+    ($($_number:tt $name:ident $_module:tt $_rule:tt $_boxed:tt $_act:tt $_about:tt $_answer:tt $_disk:tt [$($signed:tt)?];)*) => {
         /// The text that the decider signs for this command; none for a command that needs no signature.
         pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<DecisionText>, RowError> {
             match command {$(Command::$name(_says) => asked!(@text _says rows $($signed)?),)*}

@@ -26,7 +26,7 @@ use crate::{
 
 /// Activities by their earliest start, and unassigned recordings that are gone by their corrected one.
 pub const STARTS: Table<Start, ()> = Table::new(245, "starts");
-/// Which activities are listed; absent before rules version 5. No trace is older than that.
+/// Which activities are listed; absent until the index is begun. No trace is older than the index.
 pub const FILED: Table<(), IndexCoverage> = Table::new(246, "starts_filed");
 
 /// [`StartKind`], as a number, comes first.

@@ -30,15 +30,8 @@ const SETTLE_MS: i64 = DAY_MS;
 /// So many matters of each system are settled in one entry.
 const SETTLED_MAX: usize = 50;
 /// The acts after which a recording may match otherwise.
-const CAUSES: [Act; 7] = [
-    Act::RefilingApply,
-    Act::ItemUnrestrict,
-    Act::ItemSeal,
-    Act::ItemCorrect,
-    Act::ItemRefile,
-    Act::QuarantineRelease,
-    Act::ActivityAttach,
-];
+const CAUSES: [Act; 6] =
+    [Act::RefilingApply, Act::ItemSeal, Act::ItemCorrect, Act::ItemRefile, Act::QuarantineRelease, Act::ActivityAttach];
 
 /// Matches the recordings that a command has brought or changed, and forgets those that it has taken out.
 pub(crate) fn match_recordings_after_command(decision: &mut Decision<'_>) -> Result<(), Stop> {
@@ -52,7 +45,6 @@ pub(crate) fn match_recordings_after_command(decision: &mut Decision<'_>) -> Res
         record.stamp.node.is_some() && record.act == Act::ItemRefile
             || record.stamp.principal.as_ref().is_some_and(|by| !systems.contains_key(by))
     });
-    let by_others = by_others.filter(|it| it.act != Act::ItemUnrestrict || !decision.rules.protects_whole_recordings());
     let mut items: BTreeSet<ItemId> = by_others.flat_map(|record| record.items.clone()).collect();
     items.extend(cleared);
     let detached = causes().filter(|record| record.fact_as_text(Fact::State) == Some("detached"));
@@ -77,10 +69,7 @@ pub(crate) fn match_recordings_after_command(decision: &mut Decision<'_>) -> Res
 /// Whoever attaches a recording may not know that the activity is a matter with a case. They get a day to take it out again.
 /// The answer to a doubt, whose first record is another, has shown the matter and does not wait.
 fn delay_case_binding(decision: &mut Decision<'_>) -> Result<(), Stop> {
-    let first = decision
-        .records
-        .first()
-        .filter(|it| it.act == Act::ActivityAttach && decision.rules.tags_activities_by_officer_card());
+    let first = decision.records.first().filter(|it| it.act == Act::ActivityAttach);
     let key = first.and_then(|it| Some((it.fact_as_text(Fact::Activity)?.parse().ok()?, *it.items.first()?)));
     if let Some(key) = key
         && let Some(attached) = ACTIVITY_ITEMS.read(&*decision.rows, &key)?.filter(|row| row.detached.is_none())
@@ -97,9 +86,7 @@ fn items_whose_binding_block_ended(decision: &Decision<'_>) -> Result<Vec<ItemId
     let rows = &*decision.rows;
     let mut items = Vec::new();
     let is_unbound = |doubt: &DoubtRow| [Doubt::Restricted, Doubt::CaseEnded, Doubt::Refused].contains(&doubt.why);
-    for record in
-        decision.records.iter().filter(|it| it.refused.is_none() && decision.rules.protects_whole_recordings())
-    {
+    for record in decision.records.iter().filter(|it| it.refused.is_none()) {
         let mut changed = if record.act == Act::CaseBind { record.items.clone() } else { Vec::new() };
         // A restriction that is lifted from a log may have been the doubt of its film.
         if record.act == Act::ItemUnrestrict {
@@ -129,9 +116,6 @@ fn items_whose_binding_block_ended(decision: &Decision<'_>) -> Result<Vec<ItemId
 /// Binds the next recordings whose wait is over. Every tick does.
 pub(crate) fn bind_due_recordings(decision: &mut Decision<'_>) -> Result<(), Stop> {
     end_matter_wait_and_rematch_items(decision)?;
-    if !decision.rules.tags_activities_by_officer_card() {
-        return Ok(());
-    }
     let now = clock::read(&*decision.rows)?.t;
     let waiting = BINDINGS_DUE.table.scan(&*decision.rows, &BINDINGS_DUE.number, None, SETTLED_MAX)?;
     for (_, (seq, item, _)) in waiting.into_iter().filter(|(_, (.., due))| *due <= now) {

@@ -4,7 +4,7 @@
 //! ```text
 //! /// Sets how long a login at a console may be idle.
 //! 493 ConsoleIdleTimeout "console.idle-timeout" [Security]
-//!     => 475 registers::console::{SetIdleTimeout, set_idle_timeout} since 5 about {set => []; After = set.minutes}
+//!     => 475 registers::console::{SetIdleTimeout, set_idle_timeout} about {set => []; After = set.minutes}
 //!        signed_call identity::SetIdleTimeoutRequest { minutes: u64, reason: String };
 //! ```
 //!
@@ -15,7 +15,6 @@
 //! | clause | says |
 //! |---|---|
 //! | `in Box` | the struct is large |
-//! | `since 3` | the first rules version that knows it; required |
 //! | `act {says => …}` | the act of its record, if that depends on its fields |
 //! | `about [item, Case case]` | the item and the facts that even a refusal records; `[items ..MAX]` takes the first of a list |
 //! | `answers hold` | the constructor of `custody::Answer`, if the rule returns more than its record |
@@ -25,7 +24,7 @@
 //! | `signs pkg::Request { field: Type = wire_field as "line" }` | its caller signs these fields as lines, in this order |
 //! | `signed_call …` | both of the last two |
 //!
-//! `since`, `act` and `about` also take an expression of the command, as `{says => …}`. A wire field or a line that has
+//! `act` and `about` also take an expression of the command, as `{says => …}`. A wire field or a line that has
 //! the field's name needs no `=` or `as`.
 
 /// Reads the table, and defines a macro for each kind of reader. Where a clause is optional, its value is followed by
@@ -33,7 +32,7 @@
 macro_rules! declare {
     ($(
         $(#[$doc:meta])* $act_number:literal $act:ident $name:literal [$($role:ident)*]
-        $(=> $number:tt $($module:ident ::)+ {$command:ident, $rule:ident} $(in $boxed:ident)? since $since:tt
+        $(=> $number:tt $($module:ident ::)+ {$command:ident, $rule:ident} $(in $boxed:ident)?
             $(act $own_act:tt)? $(about $about:tt)? $(answers $answer:ident)? $(runs $full_disk:ident)?
             $(signed by $own_text:ident)?
             $(call $call_package:ident :: $call:ident {$($call_field:ident $(= $call_wire:ident)?),* $(,)?})?
@@ -50,11 +49,11 @@ macro_rules! declare {
         }
 
         /// Passes each command as
-        /// `number Command [module] rule [Box] since [act] [about] [answer] [on_full_disk] [own_text or Request];`.
+        /// `number Command [module] rule [Box] [act] [about] [answer] [on_full_disk] [own_text or Request];`.
         #[macro_export]
         macro_rules! commands {
             ($reader:ident) => { $reader! { $($(
-                $number $command [$($module)+] $rule [$($boxed)?] $since [$($own_act)? $act] [$($about)? []]
+                $number $command [$($module)+] $rule [$($boxed)?] [$($own_act)? $act] [$($about)? []]
                 [$($answer)? Recorded] [$($full_disk)?] [$($own_text)? $($signs)? $($both)?];
             )*)* } };
         }

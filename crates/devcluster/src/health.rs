@@ -113,17 +113,8 @@ fn first_fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Messag
         return Some(msg!("dev-node-state", node = node.name, state = Message::term(&node.state)));
     }
     let is_alone = |node: &&NodeStatus| node.kind == NodeKind::Storage.name() && node.steward.is_empty();
-    if let Some(node) = status.nodes.iter().filter(is_alone).find(|node| healthy.contains(&node.name)) {
-        return Some(msg!("health-no-steward", node = node.name));
-    }
-    // After an upgrade the rules rise when all nodes have said which they know.
-    let is_this_build = |node: &NodeStatus| node.commit == strongroom_node::version::build_commit();
-    let known = status.nodes.iter().filter_map(|node| node.rules_version);
-    let version = known.fold(status.rules_version?, u32::min);
-    let needed = strongroom_machine::rules::NEWEST;
-    let is_held = status.upgrade.as_ref().is_some_and(|upgrade| upgrade.held);
-    (version < needed && !is_held && status.nodes.iter().all(is_this_build))
-        .then(|| msg!("command-needs-newer-rules", needed, version))
+    let alone = status.nodes.iter().filter(is_alone).find(|node| healthy.contains(&node.name));
+    alone.map(|node| msg!("health-no-steward", node = node.name))
 }
 
 /// A client of one node alone, with little patience.

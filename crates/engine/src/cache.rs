@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, PoisonError, RwLock};
 
-use strongroom_custody::{Actor, base::rules::Rules};
+use strongroom_custody::Actor;
 use strongroom_machine::{Answer, error::internal_refusal};
 use strongroom_topology::{self as topology, ClassName, DurabilityPolicy, VolumeRow, read};
 use strongroom_types::{
@@ -142,10 +142,7 @@ impl OpenVolumeCache {
         whole: bool,
     ) -> Result<Vec<Arc<OpenVolume>>, Refusal> {
         let class = self.read_storage_class().await?;
-        let mixes_districts =
-            Rules::read(&*self.catalog.read_here()?).map_err(internal_refusal)?.spreads_rebuilds_across_districts();
-        let command =
-            topology::Command::EnsureVolume { class: class.clone(), avoid, avoid_disks, whole, mixes_districts };
+        let command = topology::Command::EnsureVolume { class: class.clone(), avoid, avoid_disks, whole };
         // A client that waits for a node retries every few seconds. Check first, so that a refusal costs no Raft entry.
         check_by_dry_run(&*self.catalog.read().await?, &command)?;
         let answer = self.catalog.submit(Actor::Node(self.node), command.into(), None).await?;
@@ -157,10 +154,7 @@ impl OpenVolumeCache {
         let volumes = match answer {
             Answer::Topology(topology::Answer::Volumes(volumes)) => volumes,
             Answer::Topology(topology::Answer::Volume(volume)) => vec![volume],
-            Answer::Topology(topology::Answer::Done)
-            | Answer::Custody(_)
-            | Answer::Checkpoint(_)
-            | Answer::Rules(_) => Vec::new(),
+            Answer::Topology(topology::Answer::Done) | Answer::Custody(_) | Answer::Checkpoint(_) => Vec::new(),
         };
         let open = |row: VolumeRow| {
             let places = read::slot_nodes_and_districts(&*rows, &row).map_err(internal_refusal)?;

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use futures::future::join_all;
 use strongroom_custody::{
     Actor, Command,
-    base::rules::Rules,
     item::{self, ITEMS},
     organisation::{
         erased::{ErasureEvidence, QuarantineErased},
@@ -41,11 +40,7 @@ impl Engine {
                 return Ok(Vec::new());
             };
             let may_be_erased_unseen = item.seq < restore.seq && !item.was_erased_before_restore();
-            if may_be_erased_unseen && Rules::read(rows)?.knows_cluster_histories() {
-                moves::alive_slots(rows, &chunk.volume)
-            } else {
-                Ok(Vec::new())
-            }
+            if may_be_erased_unseen { moves::alive_slots(rows, &chunk.volume) } else { Ok(Vec::new()) }
         })?;
         let alive = (0..).map(ShardIndex).zip(&chunk.volume.slots).filter(|(_, slot)| slots.contains(slot));
         let asked: Vec<_> = alive.map(|(index, slot)| self.disk_has_tombstone(*slot, chunk.address(index))).collect();

@@ -10,7 +10,6 @@ use futures::{StreamExt, stream};
 use strongroom_codec::seal::{self, ChunkPosition, ItemKey};
 use strongroom_custody::{
     Actor, Command,
-    base::rules::Rules,
     ingest::upload,
     item::{
         ITEMS,
@@ -389,11 +388,6 @@ impl Engine {
         info!(item_id = %item, "a lost item is recovered from a copy");
         Ok(())
     }
-}
-
-/// Whether the rules version in force tracks losses.
-pub fn are_losses_tracked(rows: &dyn Rows) -> Result<bool, RowError> {
-    Ok(Rules::read(rows)?.tracks_losses())
 }
 
 /// The upload from which a lost item can be recovered.

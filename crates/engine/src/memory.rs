@@ -45,17 +45,6 @@ impl MemoryCatalog {
         self.rows.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Switches to the newest rules version, as if every node had reported it.
-    pub fn use_newest_rules(&self) {
-        self.set_rules(strongroom_machine::rules::NEWEST);
-    }
-
-    /// Decides by this rules version from now on.
-    pub fn set_rules(&self, version: u32) {
-        let mut rows = self.rows.lock().unwrap_or_else(PoisonError::into_inner);
-        strongroom_machine::rules::set_version(&mut *rows, version).expect("rows in memory can be read");
-    }
-
     /// Changes the compliance clock, as ticks and corrections would.
     pub fn change_clock(&self, change: impl FnOnce(&mut clock::ClockRow)) {
         let mut rows = self.rows.lock().unwrap_or_else(PoisonError::into_inner);

@@ -33,11 +33,7 @@ use strongroom_types::{
 use tokio::time::Instant;
 use tracing::{info, warn};
 
-use crate::{
-    chunk_address::ChunkAddress,
-    loss::{self, Probe},
-    system::Engine,
-};
+use crate::{chunk_address::ChunkAddress, loss::Probe, system::Engine};
 
 /// Shards per round. Their outcomes are committed together.
 const CHOSEN_MAX: usize = 128;
@@ -252,8 +248,7 @@ impl Engine {
         }
         let mut memory = self.repair_memory.reserve_for_rebuild(self.priority, &chunk).await;
         let Ok(shard) = self.gather_and_rebuild_shard(&chunk, row.slot).await else {
-            let are_tracked = loss::are_losses_tracked(&*self.catalog.read_here()?).map_err(internal_refusal)?;
-            let is_lost = are_tracked && matches!(self.probe_chunk_shards(&chunk).await?, Probe::Lost);
+            let is_lost = matches!(self.probe_chunk_shards(&chunk).await?, Probe::Lost);
             return Ok(Tried { outcome: RepairOutcome::Hindered(Hindrance::TooFewShards), bytes: 0, is_lost });
         };
         memory.shrink_to_shard(shard.payload.len());
@@ -329,8 +324,7 @@ mod tests {
         let class: strongroom_topology::ClassName = "evidence".parse().expect("a name");
         let widest = "2+1".parse().expect("a scheme");
         done(Command::DefineClass(ClassRow { name: class.clone(), promise: DurabilityPolicy::SurviveNode, widest }));
-        let ensure =
-            Command::EnsureVolume { class, avoid: vec![], avoid_disks: vec![], whole: false, mixes_districts: false };
+        let ensure = Command::EnsureVolume { class, avoid: vec![], avoid_disks: vec![], whole: false };
         let Answer::Volumes(volumes) = done(ensure) else { panic!("no volumes") };
         let many = CHOSEN_MAX as u64 * 2 + 5;
         let absent = AbsentShards {

@@ -221,12 +221,8 @@ impl Cluster {
     }
 
     fn new() -> Self {
-        Self::with_genesis_extension(None)
-    }
-
-    fn with_genesis_extension(extension: Option<&LaterGenesisFields>) -> Self {
-        let (mut cluster, extension) = (Self::empty(), extension.map(|it| encode(it).into()));
-        for (command, idempotency) in (Genesis { extension, ..genesis(&cluster.keys) }).creation_commands() {
+        let mut cluster = Self::empty();
+        for (command, idempotency) in genesis(&cluster.keys).creation_commands() {
             cluster.expect_success(&Actor::Node(NodeId(1)), command, Some(idempotency));
         }
         cluster.pass_time(0);
@@ -235,10 +231,7 @@ impl Cluster {
 
     /// With D1 unregistered, items would be in quarantine; this one registers it first.
     fn with_items() -> Self {
-        Self::add_items(Self::new())
-    }
-
-    fn add_items(mut cluster: Self) -> Self {
+        let mut cluster = Self::new();
         let device = AddDevice {
             device: parse_id("D1"),
             unit: parse_id("U1"),
@@ -409,9 +402,9 @@ fn genesis_said_again_after_its_keys_are_forgotten_changes_nothing_but_the_ledge
 }
 
 #[test]
-fn a_new_cluster_decides_by_the_rules_of_its_genesis_from_its_first_command() {
+fn a_new_cluster_has_todays_rules_whatever_its_genesis_file_says() {
     let mut cluster = Cluster::empty();
-    let extension = LaterGenesisFields { kek: KeyEncryptionKey::from_bytes([1; 32]).id(), rules: Some(rules::NEWEST) };
+    let extension = LaterGenesisFields { kek: KeyEncryptionKey::from_bytes([1; 32]).id(), rules: Some(5) };
     let mut genesis = Genesis { extension: Some(encode(&extension).into()), ..genesis(&cluster.keys) };
     let device = |number: &str| AddDevice {
         device: parse_id(number),
@@ -426,16 +419,11 @@ fn a_new_cluster_decides_by_the_rules_of_its_genesis_from_its_first_command() {
 
     let (by, create) = (Actor::Node(NodeId(1)), genesis.creation_commands().remove(0).0);
     cluster.expect_success(&by, create, None);
-    assert_eq!(rules::version_in_force(&cluster.rows).expect("reads"), rules::NEWEST);
+    assert_eq!(rules::stored_version(&cluster.rows).expect("reads"), rules::CURRENT);
     let said = cluster.last_record().fact_as_message(Fact::State).expect("a state").render_english();
-    assert_eq!(said, format!("rules {} from the start", rules::NEWEST));
+    assert_eq!(said, format!("rules {} from the start", rules::CURRENT));
     let alike = strongroom_custody::Command::AddDevice(device("Ｄ1"));
     cluster.expect_refusal(&actor_of_role(Role::Custodian), alike.into(), None, Reason::AlreadyExists);
-
-    let mut older = Cluster::new();
-    let before = non_ledger_rows(&older.rows);
-    older.expect_refusal(&by, genesis.creation_commands().remove(0).0, None, Reason::AlreadyExists);
-    assert_eq!(non_ledger_rows(&older.rows), before, "a second creation raises no rules");
 }
 
 #[test]
@@ -450,46 +438,42 @@ fn another_genesis_cannot_take_the_place_of_the_first() {
     assert_eq!(non_ledger_rows(&cluster.rows), before);
 }
 
-/// Under the released rules every replica has to record it again, because older programs do.
 #[test]
-fn a_report_from_before_a_repair_is_dropped_from_version_5_on() {
-    for (version, expected) in [(4, [1, 1]), (5, [0, 1])] {
-        let (mut cluster, by) = (Cluster::new(), Actor::Node(NodeId(1)));
-        VERSION.write(&mut cluster.rows, &(), &version);
-        let (class, avoid, avoid_disks) = (parse_id("standard"), Vec::new(), Vec::new());
-        cluster.expect_success(
-            &by,
-            topology::Command::EnsureVolume { class, avoid, avoid_disks, whole: false, mixes_districts: false }.into(),
-            None,
-        );
-        cluster.expect_success(&actor_of_role(Role::Station), seal_command(1), None);
-        let volume = topology::read::volume(&cluster.rows, VolumeId(1)).expect("reads").expect("is open");
-        let (place, slot, chunk) = (volume.slots[0], ShardIndex(0), ChunkIndex(0));
-        let mut report_and_repair = |repairs_before| {
-            let fault = topology::ShardFault {
-                item: item(1),
-                chunk,
-                upload_epoch: UploadEpoch(0),
-                volume: volume.id,
-                placement_epoch: PlacementEpoch(0),
-                slot,
-                disk: place.disk,
-                kind: topology::FaultKind::Corrupt,
-                reporter: NodeId(1),
-                seen_at: START,
-                repairs_before: Some(repairs_before),
-            };
-            let size = cluster.ledger_size();
-            cluster.expect_success(&by, topology::Command::NoteShardFault(fault).into(), None);
-            let (recorded, outcome) = (cluster.ledger_size() - size, topology::RepairOutcome::Repaired);
-            let shards = vec![topology::TriedShard { volume: volume.id, slot, item: item(1), chunk, outcome }];
-            let report = topology::RepairReport { node: place.node, disk: place.disk, shards };
-            cluster.expect_success(&Actor::Node(place.node), topology::Command::SettleRepairs(report).into(), None);
-            recorded
+fn a_report_from_before_a_repair_is_dropped() {
+    let (mut cluster, by) = (Cluster::new(), Actor::Node(NodeId(1)));
+    let (class, avoid, avoid_disks) = (parse_id("standard"), Vec::new(), Vec::new());
+    cluster.expect_success(
+        &by,
+        topology::Command::EnsureVolume { class, avoid, avoid_disks, whole: false }.into(),
+        None,
+    );
+    cluster.expect_success(&actor_of_role(Role::Station), seal_command(1), None);
+    let volume = topology::read::volume(&cluster.rows, VolumeId(1)).expect("reads").expect("is open");
+    let (place, slot, chunk) = (volume.slots[0], ShardIndex(0), ChunkIndex(0));
+    let mut report_and_repair = |repairs_before| {
+        let fault = topology::ShardFault {
+            item: item(1),
+            chunk,
+            upload_epoch: UploadEpoch(0),
+            volume: volume.id,
+            placement_epoch: PlacementEpoch(0),
+            slot,
+            disk: place.disk,
+            kind: topology::FaultKind::Corrupt,
+            reporter: NodeId(1),
+            seen_at: START,
+            repairs_before: Some(repairs_before),
         };
-        assert_eq!(report_and_repair(0), 1);
-        assert_eq!([0, 1].map(report_and_repair), expected, "a late report, and new damage, under version {version}");
-    }
+        let size = cluster.ledger_size();
+        cluster.expect_success(&by, topology::Command::NoteShardFault(fault).into(), None);
+        let (recorded, outcome) = (cluster.ledger_size() - size, topology::RepairOutcome::Repaired);
+        let shards = vec![topology::TriedShard { volume: volume.id, slot, item: item(1), chunk, outcome }];
+        let report = topology::RepairReport { node: place.node, disk: place.disk, shards };
+        cluster.expect_success(&Actor::Node(place.node), topology::Command::SettleRepairs(report).into(), None);
+        recorded
+    };
+    assert_eq!(report_and_repair(0), 1);
+    assert_eq!([0, 1].map(report_and_repair), [0, 1], "a late report, and new damage");
 }
 
 #[test]
@@ -1035,7 +1019,7 @@ fn only_a_node_itself_says_where_it_is_now() {
         let pair = Ed25519KeyPair::from_seed_unchecked(&[1 + signer; 32]).expect("a key");
         let sign = |word: &[u8]| pair.sign(word).as_ref().to_vec();
         Command::NodeSays(
-            registrations::sign_update(ClusterId::new([of; 16]), turn, &registration, rules::NEWEST, sign).into(),
+            registrations::sign_update(ClusterId::new([of; 16]), turn, &registration, rules::CURRENT, sign).into(),
         )
     };
     // Whoever passes it on, and whoever says it first, changes nothing about it.
@@ -1064,38 +1048,33 @@ fn only_a_node_itself_says_where_it_is_now() {
     cluster.expect_refusal(&actor_of_role(Role::Ops), says(2, 9, 9, "10.0.0.2:3"), None, Reason::RoleNotAllowed);
 }
 
-/// A rolling upgrade: what counts changes once, for all, and no older program comes back after that.
 #[test]
-fn newer_rules_count_when_every_node_knows_them() {
+fn a_node_whose_program_has_other_rules_is_refused() {
     let mut cluster = Cluster::new();
-    let says = |node: u8, turn: u64, known: u32| {
-        let registration = genesis(&cluster.keys).nodes[usize::from(node) - 1].clone();
-        let pair = Ed25519KeyPair::from_seed_unchecked(&[1 + node; 32]).expect("a key");
+    let registration = genesis(&cluster.keys).nodes[1].clone();
+    let pair = Ed25519KeyPair::from_seed_unchecked(&[3; 32]).expect("a key");
+    let says = |version| {
         let sign = |word: &[u8]| pair.sign(word).as_ref().to_vec();
-        Command::NodeSays(registrations::sign_update(ClusterId::new([9; 16]), turn, &registration, known, sign).into())
+        Command::NodeSays(registrations::sign_update(ClusterId::new([9; 16]), 1, &registration, version, sign).into())
     };
-    let (old, new) = (rules::NEWEST, rules::NEWEST + 1);
-    let words = [
-        says(1, 1, new),
-        says(2, 1, new + 1),
-        says(2, 2, 1),
-        says(3, 1, new),
-        says(2, 3, old),
-        says(2, 4, new),
-        says(3, 2, 1),
-    ];
     let by = Actor::Node(NodeId(1));
-    for (word, counts) in words.iter().zip([1, 1, 1, 1, old, new]) {
-        cluster.expect_success(&by, word.clone(), None);
-        cluster.pass_time(1000);
-        assert_eq!(rules::version_in_force(&cluster.rows).expect("reads"), counts, "as much as all of them know");
+    for version in [rules::CURRENT - 1, rules::CURRENT + 1] {
+        cluster.expect_refusal(&by, says(version), None, Reason::WrongState);
     }
-    // This program knows less than that itself.
-    let before = non_ledger_rows(&cluster.rows);
-    let envelope = cluster.envelope(&by, words[6].clone(), None);
-    let told = Machine.apply(&mut cluster.rows, &envelope).expect_err("it stops").to_string();
-    assert!(told.contains(&format!("decides by version {new}")) && told.contains("install the release"), "{told}");
-    assert_eq!(non_ledger_rows(&cluster.rows), before, "a newer program goes on from here");
+    cluster.expect_success(&by, says(rules::CURRENT), None);
+}
+
+#[test]
+fn rows_of_another_rules_version_stop_the_node_and_stay_as_they_are() {
+    for version in [rules::CURRENT - 1, rules::CURRENT + 1] {
+        let mut cluster = Cluster::new();
+        VERSION.write(&mut cluster.rows, &(), &version);
+        let before = cluster.rows.clone();
+        let envelope = cluster.envelope(&Actor::Node(NodeId(1)), Command::Tick(Vec::new()), None);
+        let told = Machine.apply(&mut cluster.rows, &envelope).expect_err("it stops").to_string();
+        assert!(told.contains(&format!("decides by version {version}")), "{told}");
+        assert_eq!(cluster.rows, before);
+    }
 }
 
 #[test]

@@ -4,35 +4,13 @@ use strongroom_proto::cluster::{Filling, ShowStatusResponse};
 use strongroom_types::{Message, UnixMillis, msg};
 
 use crate::cell::{self, Columns};
-use crate::{columns, lists, traffic};
+use crate::{columns, traffic};
 
-/// What the cluster waits for. Empty if no upgrade is under way.
+/// Since when indexes are being filled, if any are.
 #[must_use]
-pub fn describe_what_upgrade_awaits(status: &ShowStatusResponse) -> Vec<Message> {
-    let upgrade = status.upgrade.clone().unwrap_or_default();
-    let mut remarks = Vec::new();
-    if upgrade.held {
-        remarks.push(msg!("rules-held", version = status.rules_version.unwrap_or(1)));
-    }
-    if !status.rules_held_back_by.is_empty() {
-        remarks.push(msg!("rules-await-nodes", nodes = lists::first_few_and_rest_count(&status.rules_held_back_by)));
-    }
-    let stopped = stopped_nodes_blocking_commit(status);
-    if !stopped.is_empty() {
-        remarks.push(msg!("rules-await-stopped-nodes", nodes = lists::first_few_and_rest_count(stopped)));
-    }
-    remarks.extend(upgrade.filling_since_unix_ms.map(|since| msg!("indexes-filling-since", time = UnixMillis(since))));
-    remarks
-}
-
-/// The stopped nodes that keep newer rules waiting, although all nodes know those and nobody holds them. Such a node
-/// has yet to report that its hold has ended.
-#[must_use]
-pub fn stopped_nodes_blocking_commit(status: &ShowStatusResponse) -> Vec<String> {
-    let is_committed = status.upgrade.as_ref().is_some_and(|upgrade| !upgrade.held)
-        && status.nodes.iter().all(|node| node.rules_version > status.rules_version);
-    let stopped = status.nodes.iter().filter(|node| is_committed && node.is_unreachable());
-    stopped.map(|node| node.name.clone()).collect()
+pub fn describe_filling(status: &ShowStatusResponse) -> Option<Message> {
+    let since = status.upgrade.as_ref()?.filling_since_unix_ms?;
+    Some(msg!("indexes-filling-since", time = UnixMillis(since)))
 }
 
 /// The indexes that are not whole yet.

@@ -160,14 +160,24 @@ fn every_message_has_its_sentence_and_its_arguments_in_each_language() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
+/// No code makes these, but a release could write them into a record or a row.
+const ONLY_STORED: &[&str] = &[
+    "command-needs-newer-rules",
+    "hint-include-twin",
+    "hint-upgrade-every-node",
+    "hint-upgrade-or-declare-lost",
+    "removal-twin-omitted",
+    "rules-commit-too-early",
+];
+
 #[test]
 fn the_catalogues_have_the_same_ids_and_none_that_is_unused() {
     let (english, chinese) = (catalogue_ids_and_arguments("en"), catalogue_ids_and_arguments("zh"));
     let ids = |catalogue: &BTreeMap<String, Names>| catalogue.keys().cloned().collect::<Names>();
     assert_eq!(ids(&english).symmetric_difference(&ids(&chinese)).collect::<Vec<_>>(), Vec::<&String>::new());
     let used: Names = all_message_uses().into_iter().map(|one| one.id).collect();
-    let unused: Vec<_> =
-        english.keys().filter(|id| !used.contains(*id) && !WORDINGS.contains_key(id.as_str())).collect();
+    let is_stored = |id: &str| WORDINGS.contains_key(id) || ONLY_STORED.contains(&id);
+    let unused: Vec<_> = english.keys().filter(|id| !used.contains(*id) && !is_stored(id)).collect();
     assert!(unused.is_empty(), "no code makes {unused:?}, and no ledger can hold them");
 }
 

@@ -40,7 +40,7 @@ pub struct LaterGenesisFields {
     /// Id of the cluster's first key-encryption key. Recovery shares are checked against it.
     #[n(0)]
     pub kek: KekId,
-    /// The cluster's first rules version. Absent: 1, until all nodes report that they support a later one.
+    /// The rules version of the program that wrote the file. It decides nothing.
     #[n(1)]
     pub rules: Option<u32>,
 }
@@ -147,10 +147,7 @@ impl Genesis {
     pub fn creation_commands(&self) -> Vec<(Command, Idempotency)> {
         let genesis = self.digest();
         let create = Box::new(CreateCluster { genesis, ..self.create.clone() });
-        let mut commands = vec![match self.decode_extension().and_then(|extension| extension.rules) {
-            Some(rules) => Command::Create(rules, create),
-            None => strongroom_custody::Command::CreateCluster(create).into(),
-        }];
+        let mut commands: Vec<Command> = vec![strongroom_custody::Command::CreateCluster(create).into()];
         commands.push(topology::Command::DefineClass(self.class.clone()).into());
         commands.extend(self.nodes.iter().map(|node| topology::Command::RegisterNode(node.clone()).into()));
         commands.push(topology::Command::SetVoters { voters: self.voters.clone() }.into());

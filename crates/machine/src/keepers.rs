@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use strongroom_custody::{
-    base::{cluster::newest_first_key, rules::Rules},
+    base::cluster::newest_first_key,
     disposal::{
         self, BatchState, DISPOSALS, DiskOfNode,
         erasure::{
@@ -60,11 +60,7 @@ pub(crate) fn erasure_sites_of_removal(rows: &dyn Rows, id: RemovalId) -> Result
 
 fn erasure_sites_of_items(rows: &dyn Rows, items: impl Iterator<Item = ItemId>) -> Result<ErasureSites, RowError> {
     let items: Vec<_> = items.collect();
-    let placement = if Rules::read(rows)?.awaits_only_placed_disks() {
-        Placement::load(rows, items.iter().copied())?
-    } else {
-        None
-    };
+    let placement = Placement::load(rows, items.iter().copied())?;
     let reaches = |disk| placement.as_ref().map_or(Ok(true), |placement| placement.includes_disk(rows, disk));
     let (mut disks, mut replicas) = ErasureSites::default();
     for node in read::nodes(rows)?.into_iter().filter(|node| node.state != NodeState::Removed) {

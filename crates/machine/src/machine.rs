@@ -20,6 +20,7 @@ use strongroom_custody::{
         clock,
         cluster::CLUSTER,
         context::{CheckedSignature, Signature},
+        rules::VERSION,
         step::Stop,
     },
     item,
@@ -44,11 +45,9 @@ use strongroom_types::{
 use crate::{
     confined::{self, Panicked},
     policies::{self, POLICY_CHANGES, PolicyChangeRow},
-    readings, rules,
-    rules::AwaitedNodes,
-    witnesses,
+    readings, rules, witnesses,
 };
-use strongroom_custody::organisation::{genesis::CreateCluster, restore::RestoreCluster};
+use strongroom_custody::organisation::restore::RestoreCluster;
 
 pub use crate::time::time_without_trial_offset;
 pub use crate::{
@@ -107,7 +106,7 @@ pub struct Idempotency {
     pub source: Option<String>,
 }
 
-/// Every command of the state machine.
+/// Every command of the state machine. The numbers 5 and 7 are reserved.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum Command {
     #[n(0)]
@@ -126,29 +125,9 @@ pub enum Command {
     /// A registered node's signed update about itself: [`crate::registrations`].
     #[n(4)]
     NodeSays(#[n(0)] ByteVec),
-    /// Raises the rules version without waiting for lost nodes. A release that cannot decode this entry stops there.
-    #[n(5)]
-    RaiseRules,
-    /// Restores the cluster under this version of the rules, whatever version the restored rows have.
+    /// Restores the cluster, also from the rows of an earlier release.
     #[n(6)]
-    Restore(#[n(0)] u32, #[n(1)] Box<RestoreCluster>),
-    /// Creates the cluster under this version of the rules.
-    #[n(7)]
-    Create(#[n(0)] u32, #[n(1)] Box<CreateCluster>),
-}
-
-impl Command {
-    /// The rules version that must be in force before this is proposed, so that every replica can decode it.
-    #[must_use]
-    pub fn required_rules_version(&self) -> u32 {
-        match self {
-            Self::Custody(command) => command.first_rules().0,
-            Self::Topology(command) => command.min_rules_version(),
-            Self::PublishCheckpoint(_) | Self::KeepCheckpoint(_) | Self::Tick(_) | Self::NodeSays(_) => 1,
-            // These set the version themselves. Their proposers make sure that the replicas know it.
-            Self::RaiseRules | Self::Restore(..) | Self::Create(..) => 1,
-        }
-    }
+    Restore(#[n(1)] Box<RestoreCluster>),
 }
 
 impl From<strongroom_custody::Command> for Command {
@@ -184,11 +163,14 @@ impl Machine {
         Ok(strongroom_types::rows::encode(&self.apply(rows, &envelope)?))
     }
 
-    /// Applies one command. If the rules panic, every replica refuses it and records that. Unreadable rows or a rules
-    /// version newer than this release are an error, which stops the node.
+    /// Applies one command. If the rules panic, every replica refuses it and records that. Unreadable rows or rows
+    /// of another rules version are an error, which stops the node.
     pub fn apply(self, rows: &mut dyn Rows, envelope: &CommandEnvelope) -> Result<Outcome, RowError> {
-        // Check the version first: a release that lacks the rules in force would diverge from the other replicas.
-        rules::check_version_in_force_known(rows)?;
+        if matches!(envelope.command, Command::Restore(_)) {
+            rules::check_rows_are_not_later(rows)?;
+        } else {
+            rules::check_rows_are_current(rows)?;
+        }
         match confined::run_rules_atomically(rows, |rows| decide_idempotently(rows, envelope))? {
             Ok(outcome) => Ok(outcome),
             Err(Panicked(error)) => refuse_after_panic(rows, envelope, &error),
@@ -228,11 +210,8 @@ fn refuse_after_panic(rows: &mut dyn Rows, envelope: &CommandEnvelope, error: &s
     let context = command_context(rows, envelope)?;
     let act = match &envelope.command {
         Command::Custody(command) => command.act(),
-        Command::Topology(_) | Command::NodeSays(_) | Command::PublishCheckpoint(_) | Command::RaiseRules => {
-            Act::NodeChange
-        }
-        Command::Restore(..) => Act::ClusterRestore,
-        Command::Create(..) => Act::ClusterCreate,
+        Command::Topology(_) | Command::NodeSays(_) | Command::PublishCheckpoint(_) => Act::NodeChange,
+        Command::Restore(_) => Act::ClusterRestore,
         Command::Tick(_) => Act::ClockTick,
         Command::KeepCheckpoint(_) => Act::PackageRecord,
     };
@@ -289,13 +268,14 @@ fn dispatch_command(rows: &mut dyn Rows, envelope: &CommandEnvelope) -> Result<O
         Command::Custody(strongroom_custody::Command::Tick(_)) => {
             refuse_and_record_before_custody(rows, envelope, nodes_only_refusal(msg!("to-tick-clock-with-readings")))
         }
+        Command::Custody(command @ strongroom_custody::Command::CreateCluster(_)) => {
+            create_cluster(rows, envelope, command)
+        }
         Command::Custody(command) => decide_custody(rows, envelope, command),
         Command::Tick(signed) => match &envelope.actor {
             Actor::Node(_) => {
                 let tick = readings::build_tick(rows, signed)?;
-                let outcome = decide_custody(rows, envelope, &strongroom_custody::Command::Tick(tick))?;
-                nodes::raise_rules_version_if_supported(rows, envelope, AwaitedNodes::All)?;
-                Ok(outcome)
+                decide_custody(rows, envelope, &strongroom_custody::Command::Tick(tick))
             }
             Actor::Client(_) => {
                 refuse_and_record_before_custody(rows, envelope, nodes_only_refusal(msg!("to-tick-clock")))
@@ -308,27 +288,7 @@ fn dispatch_command(rows: &mut dyn Rows, envelope: &CommandEnvelope) -> Result<O
                 refuse_and_record_before_custody(rows, envelope, nodes_only_refusal(msg!("to-report-node-address")))
             }
         },
-        Command::RaiseRules => match &envelope.actor {
-            Actor::Node(_) => {
-                nodes::raise_rules_version_if_supported(rows, envelope, AwaitedNodes::NotLost)?;
-                Ok(Outcome::Done(Answer::Rules(rules::version_in_force(rows)?)))
-            }
-            Actor::Client(_) => {
-                refuse_and_record_before_custody(rows, envelope, nodes_only_refusal(msg!("to-change-topology")))
-            }
-        },
-        Command::Restore(version, restore) => {
-            decide_under_rules_version(rows, envelope, *version, &restore.clone().into())
-        }
-        Command::Create(version, create) => {
-            // Only the genesis file chooses the version. A later creation is refused by the rules in force.
-            let version = if CLUSTER.read(rows, &())?.is_some() { 1 } else { *version };
-            let outcome = decide_under_rules_version(rows, envelope, version, &create.clone().into())?;
-            if let Outcome::Done(_) = outcome {
-                nodes::record_initial_rules_version(rows, envelope)?;
-            }
-            Ok(outcome)
-        }
+        Command::Restore(restore) => restore_cluster(rows, envelope, &restore.clone().into()),
         Command::KeepCheckpoint(seq) => match &envelope.actor {
             Actor::Node(_) => crate::packages::keep_checkpoint(rows, *seq),
             Actor::Client(_) => {
@@ -344,18 +304,29 @@ fn dispatch_command(rows: &mut dyn Rows, envelope: &CommandEnvelope) -> Result<O
     }
 }
 
-/// Decides a command under at least this version of the rules, which stays in force unless the command is refused.
-fn decide_under_rules_version(
+/// A new cluster has this program's rules, whichever release wrote its genesis file.
+fn create_cluster(
     rows: &mut dyn Rows,
     envelope: &CommandEnvelope,
-    version: u32,
     command: &strongroom_custody::Command,
 ) -> Result<Outcome, RowError> {
-    let before = rules::version_in_force(rows)?;
-    rules::set_version(rows, before.max(version))?;
     let outcome = decide_custody(rows, envelope, command)?;
-    if matches!(outcome, Outcome::Refused(_)) {
-        rules::set_version(rows, before)?;
+    if let Outcome::Done(_) = outcome {
+        VERSION.write(rows, &(), &rules::CURRENT);
+        nodes::record_initial_rules_version(rows, envelope)?;
+    }
+    Ok(outcome)
+}
+
+/// A restored cluster has this program's rules, whichever release wrote its rows.
+fn restore_cluster(
+    rows: &mut dyn Rows,
+    envelope: &CommandEnvelope,
+    command: &strongroom_custody::Command,
+) -> Result<Outcome, RowError> {
+    let outcome = decide_custody(rows, envelope, command)?;
+    if matches!(outcome, Outcome::Done(_)) && rules::stored_version(rows)? != rules::CURRENT {
+        VERSION.write(rows, &(), &rules::CURRENT);
     }
     Ok(outcome)
 }
@@ -377,7 +348,7 @@ fn decide_custody(
     let mut applied =
         strongroom_custody::apply::apply_with_ledger(rows, &context, command, crate::removal::read_record)?;
     // Add the caller's address first: a record cannot change once it is hashed into the ledger.
-    sources::add_caller_address(rows, envelope, &mut applied.records)?;
+    sources::add_caller_address(envelope, &mut applied.records);
     // Append before anything else can add a record: custody has numbered these records from `context.next_seq`.
     append_records(rows, &envelope.seed, &applied.records)?;
     if let Ok(answer) = &applied.outcome {
@@ -400,11 +371,8 @@ fn refuse_and_record_before_custody(
     let context = command_context(rows, envelope)?;
     let mut record = match &envelope.command {
         Command::Custody(command) => strongroom_custody::apply::refusal_record(rows, &context, command, &refusal)?,
-        Command::NodeSays(_) | Command::RaiseRules | Command::Restore(..) => {
+        Command::NodeSays(_) | Command::Restore(_) => {
             strongroom_custody::apply::refusal_record_for_act(rows, &context, Act::NodeChange, &refusal)?
-        }
-        Command::Create(..) => {
-            strongroom_custody::apply::refusal_record_for_act(rows, &context, Act::ClusterCreate, &refusal)?
         }
         Command::Topology(command) if is_refusal_recorded(command) => {
             strongroom_custody::apply::refusal_record_for_act(rows, &context, Act::NodeChange, &refusal)?
@@ -418,7 +386,7 @@ fn refuse_and_record_before_custody(
         }
         Command::Topology(_) => None,
     };
-    sources::add_caller_address(rows, envelope, record.as_mut_slice())?;
+    sources::add_caller_address(envelope, record.as_mut_slice());
     append_records(rows, &envelope.seed, record.as_slice())?;
     Ok(refused_outcome(refusal, &context, record.as_slice()))
 }

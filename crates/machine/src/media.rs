@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_custody::{
-    base::{clock, rules::Rules},
+    base::clock,
     disposal::erasure::{
         ErasureSite, closing,
         removed::{self, RemovedMedium},
@@ -21,9 +21,6 @@ use strongroom_types::{
 
 /// Follows any change of the nodes or their disks.
 pub(crate) fn update_removed_and_awaited_media(rows: &mut dyn Rows) -> Result<(), RowError> {
-    if !Rules::read(rows)?.accounts_for_removed_media() {
-        return Ok(());
-    }
     let nodes = read::nodes(rows)?;
     let owners = disk_owners(&nodes);
     let gone = removed_media(rows, &nodes, &owners)?;
@@ -37,9 +34,6 @@ pub(crate) fn update_removed_and_awaited_media(rows: &mut dyn Rows) -> Result<()
 
 /// After a restore, waits for every disk. An order that names new machines has given all old ones up.
 pub(crate) fn await_disks_after_restore(rows: &mut dyn Rows, plan: &RestorePlan) -> Result<(), RowError> {
-    if !Rules::read(rows)?.asks_disks_of_erasures_after_restore() {
-        return Ok(());
-    }
     unanswered::set_nodes_awaiting_readmission(
         rows,
         &plan.later_nodes.iter().map(|(node, _)| *node).collect::<Vec<_>>(),

@@ -13,9 +13,6 @@ pub enum Answer {
     /// Size of the newest published checkpoint.
     #[n(2)]
     Checkpoint(#[n(0)] u64),
-    /// The version of the rules from now on.
-    #[n(3)]
-    Rules(#[n(0)] u32),
 }
 
 /// Answer or refusal, as it is stored and sent.

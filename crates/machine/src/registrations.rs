@@ -31,7 +31,7 @@ struct Word {
     turn: u64,
     #[n(2)]
     registration: Registration,
-    /// The newest rules version that the node supports: [`crate::rules`].
+    /// The rules version of the node's program: [`crate::rules`].
     #[n(3)]
     rules: u32,
 }
@@ -47,7 +47,7 @@ struct SignedWord {
     signature: ByteVec,
 }
 
-/// Encodes and signs an update: the node's current registration and the rules version that it supports.
+/// Encodes and signs an update: the node's current registration and the rules version of its program.
 #[must_use]
 pub fn sign_update(
     cluster: ClusterId,
@@ -66,7 +66,7 @@ pub fn last_update_number(rows: &(impl Rows + ?Sized), node: NodeId) -> Result<u
     Ok(TURNS.read(rows, &node)?.unwrap_or(0))
 }
 
-/// The rules version that an update claims to support. The signature is not checked.
+/// The rules version that an update names. The signature is not checked.
 #[must_use]
 pub fn claimed_rules_version(signed: &[u8]) -> Option<u32> {
     let signed: SignedWord = minicbor::decode(signed).ok()?;
@@ -91,7 +91,6 @@ pub fn changed_node_kind_after_report(
 pub(crate) struct Said {
     pub(crate) turn: u64,
     pub(crate) update: NodeUpdate,
-    pub(crate) rules: u32,
     /// The node's kind after this update, if it changes.
     pub(crate) kind: Option<NodeKind>,
 }
@@ -119,7 +118,7 @@ pub(crate) fn verify_update(rows: &dyn Rows, signed: &[u8]) -> Result<Result<Sai
         let what = msg!("node-update-outdated", node = id);
         return Ok(Err(Refusal::new(Reason::WrongState, Rule::C3, what, msg!("hint-restart-node-to-register"))));
     }
-    if let Err(refusal) = rules::check_release_supports(rules::version_in_force(rows)?, rules) {
+    if let Err(refusal) = rules::check_program_has_version(rules::CURRENT, rules) {
         return Ok(Err(refusal));
     }
     let kind = changed_node_kind_after_report(rows, &row, registration.kind)?;
@@ -133,7 +132,7 @@ pub(crate) fn verify_update(rows: &dyn Rows, signed: &[u8]) -> Result<Result<Sai
     let client_address = registration.client_address;
     let peer_address = registration.peer_address;
     let update = NodeUpdate { node: id, client_address, peer_address, labels: registration.labels, disks };
-    Ok(Ok(Said { turn: said, update, rules, kind }))
+    Ok(Ok(Said { turn: said, update, kind }))
 }
 
 fn bytes_to_sign(word: &[u8]) -> Vec<u8> {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use strongroom_custody::{
     Fact, Record,
-    base::{cluster::newest_first_key, rules::Rules},
+    base::cluster::newest_first_key,
     disposal::removal::{self as removals, CopyLocation},
     item::{RECORDS_BY_ITEM, recording::Recording},
     keeping::standing::{self, AllowedReaders, ItemStatus},
@@ -21,12 +21,9 @@ use strongroom_types::{
 /// The copies of a removal's items that the ledger shows, oldest first: the sending station's spool, copy-outs, and the
 /// carriers of other removals. Backups follow, because they hold labels and keys. People must report any other copy.
 pub fn find_copies_of_removal_items(rows: &dyn Rows, id: RemovalId) -> Result<Vec<CopyLocation>, RowError> {
-    let rules = Rules::read(rows)?;
     let mut items: BTreeSet<ItemId> = removals::removal_items(rows, id)?.into_iter().map(|(item, _)| item).collect();
-    if rules.protects_whole_recordings() {
-        let disposed = disposed_items_of_same_recordings(rows, &items)?;
-        items.extend(disposed);
-    }
+    let disposed = disposed_items_of_same_recordings(rows, &items)?;
+    items.extend(disposed);
     let mut seqs = BTreeSet::new();
     for item in &items {
         let mut after = None::<Vec<u8>>;
@@ -45,7 +42,7 @@ pub fn find_copies_of_removal_items(rows: &dyn Rows, id: RemovalId) -> Result<Ve
     for seq in seqs {
         let Some(record) = read_record(rows, seq)? else { continue };
         if let Some(copy) = copy_shown_by_record(rows, &record, seq, id)?
-            && places.insert((copy.place.clone(), rules.protects_whole_recordings().then(|| copy.keeper.clone())))
+            && places.insert((copy.place.clone(), copy.keeper.clone()))
         {
             found.push(copy);
         }
@@ -96,16 +93,12 @@ fn copy_shown_by_record(
     match record.act {
         Act::ItemSeal => {
             let device = record.fact_as_text(Fact::Device).unwrap_or_default();
-            if device == DeviceId::DESK && Rules::read(rows)?.lists_desk_copies_as_files() {
+            if device == DeviceId::DESK {
                 return copy(Message::text(strongroom_types::message::FILE_WITHOUT_DEVICE), who);
             }
             // The record does not tell a station's service from `ingest`, which has no spool and leaves its file.
-            let more = if Rules::read(rows)?.protects_whole_recordings() {
-                strongroom_types::message::OR_UPLOADED_FILE
-            } else {
-                ""
-            };
-            copy(Message::text(msg!("the-copy-at-station", station = who, device).render_frozen_wording() + more), who)
+            let place = msg!("the-copy-at-station", station = who, device).render_frozen_wording();
+            copy(Message::text(place + strongroom_types::message::OR_UPLOADED_FILE), who)
         }
         Act::CopyOutBegin => {
             let removal = record.fact_as_text(Fact::Removal).and_then(|id| id.parse::<RemovalId>().ok());
@@ -123,12 +116,11 @@ fn copy_shown_by_record(
             let named = |names: &[&str]| {
                 names.iter().find_map(|name| row.fields.get(*name)).filter(|text| !text.trim().is_empty()).cloned()
             };
-            let rules = Rules::read(rows)?;
             let lines = record.fact_as_text(Fact::Form).unwrap_or_default().lines();
             let registered =
                 lines.filter_map(|line| line.split_once('=')).map(|(name, text)| (name.into(), text.into()));
-            let receiver = register::receiver_name(rules, &row, &registered.collect());
-            let receiver = receiver.filter(|text| rules.protects_whole_recordings() && !text.trim().is_empty());
+            let receiver = register::receiver_name(&row, &registered.collect());
+            let receiver = receiver.filter(|text| !text.trim().is_empty());
             let to = receiver.or_else(|| named(&["receiving_org", "viewer_org", "receiver"]));
             let act = Message::term(row.act.name());
             let place = match named(&["disc_no"]) {

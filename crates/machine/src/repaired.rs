@@ -5,7 +5,6 @@
 //! stale.
 
 use minicbor::bytes::ByteVec;
-use strongroom_custody::base::rules::Rules;
 use strongroom_topology::{RepairOutcome, RepairReport, ShardFault, TriedShard, faults};
 use strongroom_types::{
     ChunkIndex, ItemId, ShardIndex, VolumeId,
@@ -39,11 +38,9 @@ pub(crate) fn is_fault_report_stale(rows: &dyn Rows, fault: &ShardFault) -> Resu
 /// The queued shards that a report settles. Call this before applying the report, and [`remember_repaired_shards`] afterwards.
 pub(crate) fn shards_settled_by_report(rows: &dyn Rows, report: &RepairReport) -> Result<Vec<TriedShard>, RowError> {
     let mut ending = Vec::new();
-    if Rules::read(rows)?.drops_reports_older_than_repair() {
-        for tried in &report.shards {
-            if !matches!(tried.outcome, RepairOutcome::Hindered(_)) && is_awaiting_repair(rows, tried)? {
-                ending.push(*tried);
-            }
+    for tried in &report.shards {
+        if !matches!(tried.outcome, RepairOutcome::Hindered(_)) && is_awaiting_repair(rows, tried)? {
+            ending.push(*tried);
         }
     }
     Ok(ending)

@@ -145,7 +145,7 @@ pub fn restore_command(order: &RestoreOrder) -> CommandEnvelope {
     let seed = Sha256::new().chain_update(b"strongroom restore\n").chain_update(encode(order)).finalize().into();
     let restore = RestoreCluster { order: order.clone(), now: ClusterFactsAtRestore::default() };
     CommandEnvelope {
-        command: crate::machine::Command::Restore(crate::rules::NEWEST, Box::new(restore)),
+        command: crate::machine::Command::Restore(Box::new(restore)),
         actor: Actor::Node(order.plan.node),
         wall,
         seed,

@@ -4,10 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use sha2::{Digest, Sha256};
 use strongroom_custody::{
     Actor, Command,
-    base::{rules::Rules, step::Stop},
+    base::step::Stop,
     registers::{
         time_stamps::{self, SetTimeAuthority, StampCheckpoint},
         witnesses::{NoteWitness, SetWitness, WitnessStatus},
@@ -17,7 +16,7 @@ use strongroom_ledger::{Policy, VerifiedCheckpoint, VerifierKey, tree};
 use strongroom_package::stamp::{self, Authority};
 use strongroom_topology::read;
 use strongroom_types::{
-    Message, Reason, Refusal, Rule, Sha256Digest, UnixMillis, argument, msg,
+    Message, Reason, Refusal, Rule, UnixMillis, argument, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -136,19 +135,9 @@ pub fn verify_and_complete_stamp(rows: &dyn Rows, told: &StampCheckpoint) -> Res
         .verify(&told.checkpoint)
         .map_err(|error| Refusal::invalid(msg!("time-stamp-checkpoint-invalid", error)))?
         .head();
-    let digest = Sha256Digest::new(Sha256::digest(told.checkpoint.as_slice()).into());
-    let reply = &told.reply;
-    let authority = Some(&authority);
-    let stamp = match Rules::read(rows)? {
-        rules if rules.accepts_sm2_timestamps() => {
-            stamp::verify(reply, stamp::Imprint::by_hashing_bytes(&told.checkpoint), None, authority)
-        }
-        rules if rules.accepts_https_and_signature_forms() => {
-            stamp::verify_without_sm2(reply, &digest, None, authority)
-        }
-        _ => stamp::verify_as_before_rules_4(reply, &digest, None, authority),
-    };
-    let stamp = stamp.map_err(|error| Refusal::invalid(argument!(error)))?;
+    let imprint = stamp::Imprint::by_hashing_bytes(&told.checkpoint);
+    let stamp = stamp::verify(&told.reply, imprint, None, Some(&authority))
+        .map_err(|error| Refusal::invalid(argument!(error)))?;
     match tree::root_at_size(rows, head.size) {
         Err(tree::TreeError::Rows(error)) => Err(error.into()),
         Ok(root) if root == head.root && stamp.is_trusted => {

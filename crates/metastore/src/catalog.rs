@@ -213,11 +213,6 @@ impl RaftCatalog {
 
     /// Commits commands in one entry, in order, and returns the answer to each.
     async fn commit_commands(&self, asked: Vec<CallerCommand>) -> Result<Vec<Result<Answer, Refusal>>, Refusal> {
-        if let Some(needed @ 2..) = asked.iter().map(|asked| asked.command.required_rules_version()).max() {
-            let version =
-                strongroom_machine::rules::version_in_force(&*self.read().await?).map_err(internal_refusal)?;
-            strongroom_machine::rules::require_version_in_force(version, needed)?;
-        }
         // Only clients' commands are refused when the wait times out. A tick may depend on a node's own commands, which
         // create the cluster and bring voters back.
         if asked.iter().any(|asked| !matches!(asked.command, Command::Tick(_) | Command::PublishCheckpoint(_)))
@@ -280,7 +275,7 @@ impl Catalog for RaftCatalog {
             match self.commit_commands(all.clone()).await {
                 Ok(answers) => return answers,
                 Err(refusal) if refusal.reason.kind() == ErrorKind::TryAgain => return vec![Err(refusal); all.len()],
-                // Nothing was proposed: the commands are too long for one entry, or one is too new for the rules.
+                // Nothing was proposed: the commands are too long for one entry.
                 Err(_) => {}
             }
         }

@@ -64,7 +64,7 @@ mod work;
 use std::sync::Arc;
 
 use axum::{Router, http::HeaderValue, middleware, response::Response};
-use strongroom_custody::base::rules::Rules;
+use strongroom_machine::rules;
 use strongroom_proto::handshake::{self, RULES_HEADER};
 use strongroom_proto::{COMMENTED_DESCRIPTORS, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER, add_client_services};
 use strongroom_topology::{NodeRow, NodeState};
@@ -109,12 +109,8 @@ fn with_cluster_headers(node: &Node, mut response: Response) -> Response {
     if node.genesis.create.cluster.trial {
         headers.insert(TRIAL_HEADER, HeaderValue::from_static("1"));
     }
-    let view = node.metastore.local_view();
-    let rows = view.rows();
     handshake::name_own_release(headers);
-    if let Ok(rules) = Rules::read(&*rows) {
-        headers.insert(RULES_HEADER, rules.0.into());
-    }
+    headers.insert(RULES_HEADER, rules::CURRENT.into());
     let nodes = node.directory.nodes();
     let serves = |row: &&NodeRow| row.state == NodeState::InService && row.kind.serves_catalogue();
     let serving = nodes.iter().filter(serves).take(limits::NODES_TOLD_MAX);

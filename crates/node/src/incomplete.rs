@@ -1,4 +1,4 @@
-//! Marks the answers that older rules or an unfilled index leave incomplete. No handler has to remember that.
+//! Marks the answers that an unfilled index leaves incomplete. No handler has to remember that.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -8,20 +8,11 @@ use axum::{
     middleware::Next,
     response::Response,
 };
-use strongroom_custody::{base::rules::Rules, indexes};
+use strongroom_custody::indexes;
 use strongroom_proto::gap::{self, AnswerGap};
 use strongroom_types::rows::{RowError, Rows};
 
 use crate::node::Node;
-
-enum Cause {
-    RulesBefore(u32),
-    /// An index, by its name.
-    Unfilled(&'static str),
-}
-
-/// The calls that make, show or remove a secret.
-const SECRETS: &str = "RestrictItem ClassifyItem ExplainItem PlanRemoval ProposeRemoval ApproveRemoval ExecuteRemoval";
 
 /// The calls that go by all that keeps or restricts an item.
 const PROTECTION: &str = "RestrictItem UnrestrictItem ClassifyItem ExplainItem ExtendItem TriggerItem PreviewHold \
@@ -31,24 +22,21 @@ const PROTECTION: &str = "RestrictItem UnrestrictItem ClassifyItem ExplainItem E
 /// The calls that show an item or let it out, which a restriction that is not found yet might forbid.
 const SHOWING: &str = "ShowItem ShowRequest ApproveRequest BeginCopyOut PreviewPackage OpenPackage";
 
-/// Each cause, with the gap that it leaves in the answers of these calls. Calls that read the tables themselves while
-/// their index is unfilled are only slower, and have no line.
-const GAPS: [(Cause, AnswerGap, &str); 15] = [
-    (Cause::RulesBefore(5), AnswerGap::GrantsStay, SECRETS),
-    (Cause::RulesBefore(6), AnswerGap::SingleItems, PROTECTION),
-    (Cause::Unfilled("bytes"), AnswerGap::Recordings, PROTECTION),
-    (Cause::Unfilled("recordings"), AnswerGap::Recordings, PROTECTION),
-    (Cause::Unfilled("namesakes"), AnswerGap::Recordings, PROTECTION),
-    (Cause::Unfilled("bytes"), AnswerGap::Recordings, SHOWING),
-    (Cause::Unfilled("recordings"), AnswerGap::Recordings, SHOWING),
-    (Cause::Unfilled("namesakes"), AnswerGap::Recordings, "ShowItem"),
-    (Cause::Unfilled("bytes"), AnswerGap::OlderEntries, "LookUpBytes ListCopies ListMisfiled"),
-    (Cause::Unfilled("recordings"), AnswerGap::OlderEntries, "ListInbox"),
-    (Cause::Unfilled("search"), AnswerGap::OlderEntries, "SearchItems CountItems ListDue"),
-    (Cause::RulesBefore(5), AnswerGap::Digests, "SearchItems"),
-    (Cause::Unfilled("bytes"), AnswerGap::Digests, "SearchItems"),
-    (Cause::Unfilled("quotas"), AnswerGap::OlderEntries, "ListQuotas"),
-    (Cause::Unfilled("names"), AnswerGap::OlderEntries, "ListLookAlikes"),
+/// Each index, with the gap that it leaves in the answers of these calls until it is filled. Calls that read the tables
+/// themselves meanwhile are only slower, and have no line.
+const GAPS: [(&str, AnswerGap, &str); 12] = [
+    ("bytes", AnswerGap::Recordings, PROTECTION),
+    ("recordings", AnswerGap::Recordings, PROTECTION),
+    ("namesakes", AnswerGap::Recordings, PROTECTION),
+    ("bytes", AnswerGap::Recordings, SHOWING),
+    ("recordings", AnswerGap::Recordings, SHOWING),
+    ("namesakes", AnswerGap::Recordings, "ShowItem"),
+    ("bytes", AnswerGap::OlderEntries, "LookUpBytes ListCopies ListMisfiled"),
+    ("recordings", AnswerGap::OlderEntries, "ListInbox"),
+    ("search", AnswerGap::OlderEntries, "SearchItems CountItems ListDue"),
+    ("bytes", AnswerGap::Digests, "SearchItems"),
+    ("quotas", AnswerGap::OlderEntries, "ListQuotas"),
+    ("names", AnswerGap::OlderEntries, "ListLookAlikes"),
 ];
 
 /// Looks before the call runs, because a gap may close while an incomplete answer is made.
@@ -71,34 +59,28 @@ pub(crate) async fn add_incomplete_answer_header(
     response
 }
 
-fn possible_gaps_of_call(call: &str) -> impl Iterator<Item = (Cause, AnswerGap)> {
+fn possible_gaps_of_call(call: &str) -> impl Iterator<Item = (&'static str, AnswerGap)> {
     let lines = GAPS.into_iter().filter(move |(.., calls)| calls.split(' ').any(|listed| listed == call));
-    lines.map(|(cause, gap, _)| (cause, gap))
+    lines.map(|(index, gap, _)| (index, gap))
 }
 
 fn current_gaps_of_call(rows: &dyn Rows, call: &str) -> Result<BTreeSet<AnswerGap>, RowError> {
-    let rules = Rules::read(rows)?;
     let unfilled = indexes::list_unfilled(rows)?;
-    let open = possible_gaps_of_call(call).filter(|(cause, _)| match cause {
-        Cause::RulesBefore(version) => rules.0 < *version,
-        Cause::Unfilled(name) => unfilled.iter().any(|(index, _)| index.name == *name),
-    });
+    let open = possible_gaps_of_call(call).filter(|(name, _)| unfilled.iter().any(|(index, _)| index.name == *name));
     Ok(open.map(|(_, gap)| gap).collect())
 }
 
 #[cfg(test)]
 mod tests {
-    use strongroom_custody::base::{cluster::COUNTERS, rules::VERSION};
+    use strongroom_custody::base::cluster::COUNTERS;
     use strongroom_types::rows::MemoryRows;
 
     use super::*;
 
     #[test]
     fn every_line_names_calls_and_an_index_that_exist() {
-        for (cause, _, calls) in GAPS {
-            if let Cause::Unfilled(name) = cause {
-                assert!(indexes::all_indexes().any(|index| index.name == name), "{name}");
-            }
+        for (name, _, calls) in GAPS {
+            assert!(indexes::all_indexes().any(|index| index.name == name), "{name}");
             for call in calls.split(' ') {
                 let services = crate::descriptors::DESCRIPTORS.services();
                 assert_eq!(services.filter(|it| it.methods().any(|it| it.name() == call)).count(), 1, "{call}");
@@ -107,22 +89,16 @@ mod tests {
     }
 
     #[test]
-    fn a_restriction_names_what_the_rules_and_the_indexes_leave_open() {
+    fn a_restriction_names_what_the_indexes_leave_open() {
         let mut rows = MemoryRows::default();
-        for (version, items, expected) in [
-            (4, 1, &[AnswerGap::GrantsStay, AnswerGap::SingleItems][..]),
-            (5, 1, &[AnswerGap::SingleItems, AnswerGap::Recordings]),
-            (6, 1, &[AnswerGap::Recordings]),
-            (6, 0, &[]),
-        ] {
+        for (items, expected) in [(1, &[AnswerGap::Recordings][..]), (0, &[])] {
             let mut counters = COUNTERS.read(&rows, &()).expect("reads").unwrap_or_default();
             counters.items = items;
             COUNTERS.write(&mut rows, &(), &counters);
-            VERSION.write(&mut rows, &(), &version);
             assert_eq!(
                 Vec::from_iter(current_gaps_of_call(&rows, "RestrictItem").expect("reads")),
                 expected,
-                "{version}"
+                "{items} items"
             );
             assert!(current_gaps_of_call(&rows, "Seal").expect("reads").is_empty());
         }

@@ -116,8 +116,7 @@ pub(crate) fn start_all(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: 
     }
     jobs.spawn("wards", wards::keep_running_storage_node_jobs(Arc::clone(node)));
     jobs.spawn("sweep", erasure::keep_sweeping_disposed_rows(Arc::clone(node)));
-    let has_joined = Arc::default();
-    jobs.spawn_finite("join", join::run(Arc::clone(node), Arc::clone(&has_joined)));
+    jobs.spawn_finite("join", join::run(Arc::clone(node)));
     jobs.spawn("topology", topology::keep_refreshing_node_directory(Arc::clone(node)));
     jobs.spawn("disk changes", disk_changes::keep_applying_and_reporting_disks(Arc::clone(node), config.clone()));
     jobs.spawn("pings", pings::run(Arc::clone(node)));
@@ -139,7 +138,7 @@ pub(crate) fn start_all(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: 
     jobs.spawn("key erasure", key_erasure::run(Arc::clone(node), config.meta_dir.with_file_name("rotated")));
     jobs.spawn("key device", key_device::keep_unwrapping_keys_with_device(Arc::clone(node), config.clone()));
     jobs.spawn("rotation", rotation::run(Arc::clone(node), config.clone()));
-    jobs.spawn("upgrade", upgrade::follow_upgrade_and_export_gauges(Arc::clone(node), has_joined));
+    jobs.spawn("upgrade", upgrade::fill_indexes_and_export_gauges(Arc::clone(node)));
     jobs.spawn("gauges", gauges::run(Arc::clone(node)));
     jobs.spawn("samples", samples::keep_sampling_metrics(Arc::clone(node)));
     jobs.spawn("certificates", certificates::keep_renewing_and_reporting_cas(Arc::clone(node)));

@@ -117,6 +117,7 @@ impl Member {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             commit: crate::version::build_commit().to_owned(),
             data_version: Some(strongroom_metastore::DATA_VERSION),
+            rules_version: Some(strongroom_machine::rules::CURRENT),
             line_stamp_us: Some(strongroom_net::line::clock_micros()),
             certificates_end_unix_ms: self
                 .certificates
@@ -198,11 +199,12 @@ pub(crate) async fn check_identity_and_open_disks(config: &Config, kind: NodeKin
     let registered: RegisteredKeys = Arc::new(move |name, key| known.accepts_key_for_name(name, key));
     let tls = tls::peer_client_config(Arc::clone(&peer_files), &peer_ca, time.clone(), registered)?;
     let channels = |tls| {
-        Channels::between_nodes(tls, NetTuning::LAN, strongroom_machine::rules::NEWEST)
+        Channels::between_nodes(tls, NetTuning::LAN, strongroom_machine::rules::CURRENT)
             .with_address_overrides(config.peer_addresses.clone())
     };
     let client_tls = tls::server_config(Arc::clone(&server_files), &client_ca, time.clone())?;
-    let peer_tls = tls::peer_server_config(Arc::clone(&peer_files), &peer_ca, time, strongroom_machine::rules::NEWEST)?;
+    let peer_tls =
+        tls::peer_server_config(Arc::clone(&peer_files), &peer_ca, time, strongroom_machine::rules::CURRENT)?;
     let registration =
         registration_to_send(config, &genesis, registration, local.disk_stats().iter().map(|stat| stat.disk).collect());
     let member = Arc::new(Member {

@@ -206,10 +206,8 @@ pub(crate) fn set_storage_node_flag(node: strongroom_types::NodeId) {
     gauge!("strongroom_storage_node", "node" => node.to_string()).set(1);
 }
 
-pub(crate) fn set_upgrade_gauges(rules_version: u32, upgrade: &Upgrade) {
-    gauge!("strongroom_rules_version").set(rules_version);
-    gauge!("strongroom_rules_version_supported").set(strongroom_machine::rules::NEWEST);
-    gauge!("strongroom_rules_held").set(u8::from(upgrade.held));
+pub(crate) fn set_upgrade_gauges(upgrade: &Upgrade) {
+    gauge!("strongroom_rules_version").set(strongroom_machine::rules::CURRENT);
     for index in indexes::all_indexes() {
         let filling = upgrade.fillings.iter().find(|it| it.index == index.name);
         gauge!("strongroom_index_steps_left", "index" => index.name).set(filling.map_or(0.0, |it| {

@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use strongroom_custody::{Actor, base::rules::Rules, organisation::register::NoteRefusal};
+use strongroom_custody::{Actor, organisation::register::NoteRefusal};
 use strongroom_engine::Catalog;
 use strongroom_net::listen::{HandshakeFault, RefusedHandshake};
 use strongroom_profile::act::Act;
@@ -194,12 +194,7 @@ pub(crate) async fn keep_committing_refusals(
     }
 }
 
-pub(crate) async fn commit_refusal_with_retry(catalog: &dyn Catalog, node: NodeId, mut note: NoteRefusal) {
-    // Under older rules the act does not exist yet. The record still names it, as the call.
-    let in_force = catalog.read_here().ok().and_then(|rows| Rules::read(&*rows).ok());
-    if in_force.map_or(1, |rules| rules.0) < note.min_rules_version().0 {
-        note.act = Act::NoSuchCall;
-    }
+pub(crate) async fn commit_refusal_with_retry(catalog: &dyn Catalog, node: NodeId, note: NoteRefusal) {
     let command = strongroom_machine::Command::from(strongroom_custody::Command::NoteRefusal(note));
     while let Err(refusal) = catalog.submit(Actor::Node(node), command.clone(), None).await {
         if refusal.reason.kind() != ErrorKind::TryAgain {

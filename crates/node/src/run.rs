@@ -237,7 +237,7 @@ async fn open_catalogue_node(config: &Config) -> anyhow::Result<Opened> {
     let voters_room = VotersSpace::default();
     let door = Door { catalog: Arc::clone(&catalog) as Arc<dyn Catalog>, room: voters_room.clone() };
     let engine = Engine::new(config.node, Arc::new(door), Arc::clone(&shards), system.clone(), Arc::default());
-    rules::check_version_in_force_known(&*metastore.local_view().rows())?;
+    rules::check_rows_are_current(&*metastore.local_view().rows())?;
     let node = Arc::new(Node::new(NodeParts {
         member: Arc::clone(&member),
         begins_anew: was_told_of_restore && is_empty,

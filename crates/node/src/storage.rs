@@ -15,7 +15,6 @@ use std::{
 
 use futures::future::BoxFuture;
 use strongroom_custody::base::clock::ClockRow;
-use strongroom_machine::rules;
 use strongroom_net::{listen::AcceptLimits, tuning::NetTuning};
 use strongroom_proto::peer::{PingMove, PingResponse};
 use strongroom_topology::{NodeKind, Registration};
@@ -183,7 +182,7 @@ impl Storage {
         let mut joining = join::Joining::default();
         loop {
             if let Some((registration, turn)) = self.due_registration(is_known) {
-                let request = join::sign_join_request(&self.member, &registration, turn, rules::NEWEST);
+                let request = join::sign_join_request(&self.member, &registration, turn);
                 is_known |= joining.try_to_join(&self.member, &request).await;
             }
             tokio::time::sleep(REGISTER_EVERY).await;

@@ -1,4 +1,4 @@
-//! This program's version, and the nodes that keep a cluster at an older rules version.
+//! This program's version.
 //!
 //! The binary passes in its commit at startup, so that a new commit does not recompile any library.
 
@@ -6,7 +6,6 @@ use std::sync::OnceLock;
 
 use strongroom_machine::rules;
 use strongroom_metastore::DATA_VERSION;
-use strongroom_proto::cluster::NodeStatus;
 
 static COMMIT: OnceLock<&str> = OnceLock::new();
 
@@ -26,14 +25,7 @@ pub fn version_text() -> &'static str {
     LINE.get_or_init(|| {
         let version = env!("CARGO_PKG_VERSION");
         let commit = build_commit();
-        let rules = rules::NEWEST;
+        let rules = rules::CURRENT;
         format!("{version} (commit {commit}, data version {DATA_VERSION}, rules version {rules})")
     })
-}
-
-/// The nodes that support no rules version after `version`, if another node does.
-#[must_use]
-pub fn nodes_blocking_upgrade(version: u32, nodes: &[NodeStatus]) -> Vec<String> {
-    let (newer, older): (Vec<_>, Vec<_>) = nodes.iter().partition(|node| node.rules_version > Some(version));
-    if newer.is_empty() { Vec::new() } else { older.into_iter().map(|node| node.name.clone()).collect() }
 }

@@ -62,13 +62,6 @@ impl From<&Sha256Digest> for Imprint {
     }
 }
 
-/// Which algorithms count. Replicas verify time-stamps, so what a version of the rules takes never changes.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Suite {
-    WithoutSm2,
-    All,
-}
-
 /// Whose time-stamps count: root certificates, or the signer's own.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Authority(Vec<CertificateDer<'static>>);
@@ -161,58 +154,17 @@ pub fn verify(
     nonce: Option<u64>,
     authority: Option<&Authority>,
 ) -> Result<Stamp, StampError> {
-    verify_with_suite(Suite::All, reply, digest.into(), nonce, authority)
-}
-
-/// Like [`verify`], as rules version 4 decides: without SM2 and SM3.
-pub fn verify_without_sm2(
-    reply: &[u8],
-    digest: &Sha256Digest,
-    nonce: Option<u64>,
-    authority: Option<&Authority>,
-) -> Result<Stamp, StampError> {
-    verify_with_suite(Suite::WithoutSm2, reply, digest.into(), nonce, authority)
-}
-
-fn verify_with_suite(
-    suite: Suite,
-    reply: &[u8],
-    digest: Imprint,
-    nonce: Option<u64>,
-    authority: Option<&Authority>,
-) -> Result<Stamp, StampError> {
+    let digest = digest.into();
     require(reply.len() <= REPLY_BYTES_MAX, StampError::Malformed)?;
     let reply = ber::to_der(reply)?;
-    let token = Token::parse_reply(suite, &reply)?;
-    let signer = token.verified_signer(chain::check_signature)?;
+    let token = Token::parse_reply(&reply)?;
+    let signer = token.verified_signer()?;
     let stamp =
         stamp_from_valid_signer(signer, verified_stamp_time(&ber::to_der(token.info)?, digest, nonce)?, authority)?;
     if let Some(authority) = authority
         && !authority.vouches_for(signer, &token.certificates, stamp.time)?
     {
-        chain::check_chain_to_root(suite, signer, &token.certificates, &authority.0, stamp.time)?;
-    }
-    Ok(stamp)
-}
-
-/// Like [`verify`], as rules before version 4 decide: DER only, and only certificates that webpki takes.
-pub fn verify_as_before_rules_4(
-    reply: &[u8],
-    digest: &Sha256Digest,
-    nonce: Option<u64>,
-    authority: Option<&Authority>,
-) -> Result<Stamp, StampError> {
-    let token = Token::parse_reply(Suite::WithoutSm2, reply)?;
-    let signer = token.verified_signer(|_, signer, _, message, signature| {
-        let key = EndEntityCert::try_from(signer).map_err(|_| StampError::Certificate)?;
-        require(
-            ALGORITHMS.iter().any(|by| key.verify_signature(*by, message, signature).is_ok()),
-            StampError::Signature,
-        )
-    })?;
-    let stamp = stamp_from_valid_signer(signer, verified_stamp_time(token.info, digest.into(), nonce)?, authority)?;
-    if let Some(authority) = authority {
-        require(authority.vouches_for(signer, &token.certificates, stamp.time)?, StampError::OtherAuthority)?;
+        chain::check_chain_to_root(signer, &token.certificates, &authority.0, stamp.time)?;
     }
     Ok(stamp)
 }
@@ -232,12 +184,8 @@ fn stamp_from_valid_signer(
     Ok(Stamp { time, signer, is_trusted: authority.is_some() })
 }
 
-/// Whether a certificate's key made a signature. It gets the certificate, the name of the algorithm, the message and the signature.
-type CheckSignature = fn(Suite, &CertificateDer<'_>, &[u8], &[u8], &[u8]) -> Result<(), StampError>;
-
 /// The `SignedData` of a reply (RFC 5652).
 struct Token<'a> {
-    suite: Suite,
     /// The `TSTInfo`.
     info: &'a [u8],
     certificates: Vec<CertificateDer<'a>>,
@@ -246,7 +194,7 @@ struct Token<'a> {
 }
 
 impl<'a> Token<'a> {
-    fn parse_reply(suite: Suite, reply: &'a [u8]) -> Result<Self, StampError> {
+    fn parse_reply(reply: &'a [u8]) -> Result<Self, StampError> {
         require(reply.len() <= REPLY_BYTES_MAX, StampError::Malformed)?;
         let mut reply = Der(reply).read_content(SEQUENCE)?;
         match reply.read_content(SEQUENCE)?.read_content(INTEGER)?.0 {
@@ -254,7 +202,7 @@ impl<'a> Token<'a> {
             [status] => return Err(StampError::Refused(*status)),
             _ => return Err(StampError::Malformed),
         }
-        let national = if suite == Suite::All { { reply }.read_content_info(NATIONAL_SIGNED_DATA).ok() } else { None };
+        let national = { reply }.read_content_info(NATIONAL_SIGNED_DATA).ok();
         let mut signed = national.map_or_else(|| reply.read_content_info(SIGNED_DATA), Ok)?.read_content(SEQUENCE)?;
         let _version = signed.read_content(INTEGER)?;
         let _algorithms = signed.read_content(SET)?;
@@ -265,15 +213,15 @@ impl<'a> Token<'a> {
             certificates.push(CertificateDer::from(listed.read_whole_element()?));
         }
         let _revocations = signed.read_content(FIELD_1);
-        Ok(Self { suite, info, certificates, signer: signed.read_content(SET)?.read_content(SEQUENCE)? })
+        Ok(Self { info, certificates, signer: signed.read_content(SET)?.read_content(SEQUENCE)? })
     }
 
     /// The certificate that the signed attributes name, if it signed them and they are about `info`.
-    fn verified_signer(&self, check: CheckSignature) -> Result<&CertificateDer<'a>, StampError> {
+    fn verified_signer(&self) -> Result<&CertificateDer<'a>, StampError> {
         let mut fields = self.signer;
         let _version = fields.read_content(INTEGER)?;
         let _unsigned_name = fields.read_whole_element()?;
-        let digest = hash_function_for(self.suite, fields.read_content(SEQUENCE)?)?(self.info);
+        let digest = hash_function_for(fields.read_content(SEQUENCE)?)?(self.info);
         let signed = fields.read_whole_element()?;
         let attributes = Der(signed).read_content(FIELD_0)?;
         let algorithm_name = fields.read_content(SEQUENCE)?.read_content(OID).map(|name| name.0);
@@ -294,15 +242,14 @@ impl<'a> Token<'a> {
             }),
         };
         let mut named = named.read_content(SEQUENCE)?.read_content(SEQUENCE)?.read_content(SEQUENCE)?;
-        let by =
-            named.read_content(SEQUENCE).map_or(Ok(usual), |identifier| hash_function_for(self.suite, identifier))?;
+        let by = named.read_content(SEQUENCE).map_or(Ok(usual), |identifier| hash_function_for(identifier))?;
         let named = named.read_content(OCTETS)?.0;
         let signer = self.certificates.iter().find(|certificate| by(certificate) == named);
         let signer = signer.ok_or(StampError::Signature)?;
 
         // The attributes are signed as a SET. The name of the algorithm is not signed, so every sound one is tried.
         let message = [&[SET], &signed[1..]].concat();
-        check(self.suite, signer, algorithm_name.unwrap_or_default(), &message, signature)?;
+        chain::check_signature(signer, algorithm_name.unwrap_or_default(), &message, signature)?;
         Ok(signer)
     }
 }
@@ -335,12 +282,12 @@ fn verified_stamp_time(info: &[u8], digest: Imprint, nonce: Option<u64>) -> Resu
 
 type Hash = fn(&[u8]) -> Vec<u8>;
 
-fn hash_function_for(suite: Suite, mut identifier: Der<'_>) -> Result<Hash, StampError> {
+fn hash_function_for(mut identifier: Der<'_>) -> Result<Hash, StampError> {
     match identifier.read_content(OID)?.0 {
         SHA256 => Ok(|bytes| hash(&digest::SHA256, bytes)),
         SHA384 => Ok(|bytes| hash(&digest::SHA384, bytes)),
         SHA512 => Ok(|bytes| hash(&digest::SHA512, bytes)),
-        SM3 if suite == Suite::All => Ok(|bytes| national::sm3_digest(bytes).to_vec()),
+        SM3 => Ok(|bytes| national::sm3_digest(bytes).to_vec()),
         _ => Err(StampError::Algorithm),
     }
 }

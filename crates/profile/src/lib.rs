@@ -166,11 +166,6 @@ impl Profile {
         read::parse_and_validate(Diagnostics::new(text))
     }
 
-    /// Reads a profile as rules before version 4 do, which know no `[duty-views]`.
-    pub fn from_toml_of_rules_3(text: &str) -> Result<Self, Mistakes> {
-        read::parse_and_validate(Diagnostics::for_rules_3(text))
-    }
-
     /// Reads the text of a profile that a cluster holds. Keys that only earlier releases knew are passed over.
     pub fn from_stored_toml(text: &str) -> Result<Self, Mistakes> {
         read::parse_and_validate(Diagnostics::for_stored(text))

@@ -94,9 +94,7 @@ fn read_sections(book: &Diagnostics<'_>, table: &Spanned<DeTable<'_>>) -> Profil
         forms,
         accountability: read_section_unless_unspecified(&root, "accountability", &mut open, read_accountability),
         sm3: read_section_unless_unspecified(&root, "sm3", &mut open, Section::read_source_citation),
-        duty_views: root
-            .read_subsection_since_rules_4("duty-views")
-            .map(|section| read_duties_barred_from_viewing(&section)),
+        duty_views: root.read_subsection("duty-views").map(|section| read_duties_barred_from_viewing(&section)),
         open,
     };
     if !root.has_key("floor") {

@@ -64,17 +64,12 @@ pub(crate) struct Diagnostics<'a> {
     pub(super) text: &'a str,
     /// Whether the keys in [`GONE`] are no mistakes.
     is_stored: bool,
-    is_of_rules_3: bool,
     mistakes: RefCell<Vec<(usize, ParseError)>>,
 }
 
 impl<'a> Diagnostics<'a> {
     pub(super) const fn new(text: &'a str) -> Self {
-        Self { text, is_stored: false, is_of_rules_3: false, mistakes: RefCell::new(Vec::new()) }
-    }
-
-    pub(super) fn for_rules_3(text: &'a str) -> Self {
-        Self { is_of_rules_3: true, ..Self::new(text) }
+        Self { text, is_stored: false, mistakes: RefCell::new(Vec::new()) }
     }
 
     pub(super) fn for_stored(text: &'a str) -> Self {
@@ -578,11 +573,6 @@ impl<'a> Section<'a> {
         for (name, _) in self.table.iter().filter(|(name, _)| !names.contains(&name.get_ref().as_ref())) {
             self.book.note_mistake(&name.span(), &self.path_of_key(name.get_ref()), what.clone());
         }
-    }
-
-    /// A section that rules version 4 has brought.
-    pub(super) fn read_subsection_since_rules_4(&self, key: &'static str) -> Option<Section<'a>> {
-        if self.book.is_of_rules_3 { None } else { self.read_subsection(key) }
     }
 
     /// Notes a mistake for every key that the reader never asked for.

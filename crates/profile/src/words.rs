@@ -9,7 +9,7 @@ use crate::{
     code::CodeWithWords,
 };
 use strongroom_types::named;
-use strongroom_types::{Joint, Message, Refusal, Role, limits, msg, unicode};
+use strongroom_types::{Joint, Message, Refusal, Role, limits, msg};
 
 /// Labels whose names begin so are the verdict of a case review 案审.
 pub const VERDICT: &str = "review.";
@@ -278,7 +278,7 @@ fn find_codes_by_word(words: &[Word], of: Of, fits: impl Fn(&str) -> bool) -> BT
 
 /// A text without what stands between its letters: commas are written in many ways.
 fn keep_alphanumerics(text: &str) -> String {
-    text.chars().filter(|letter| unicode::is_alphanumeric(*letter)).collect()
+    text.chars().filter(|letter| letter.is_alphanumeric()).collect()
 }
 
 #[cfg(test)]

@@ -13,10 +13,6 @@ pub const HEADER: &str = "strongroom-incomplete";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum AnswerGap {
-    /// Before rules version 5, a secret ends no grant.
-    GrantsStay,
-    /// Before rules version 6, a recording is not protected as a whole.
-    SingleItems,
     /// Not all members of recordings are found yet.
     Recordings,
     /// An index lacks older rows.
@@ -26,13 +22,11 @@ pub enum AnswerGap {
 }
 
 impl AnswerGap {
-    const ALL: [Self; 5] = [Self::GrantsStay, Self::SingleItems, Self::Recordings, Self::OlderEntries, Self::Digests];
+    const ALL: [Self; 3] = [Self::Recordings, Self::OlderEntries, Self::Digests];
 
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
-            Self::GrantsStay => "grants-stay",
-            Self::SingleItems => "single-items",
             Self::Recordings => "recordings",
             Self::OlderEntries => "older-entries",
             Self::Digests => "digests",
@@ -41,8 +35,6 @@ impl AnswerGap {
 
     fn warning(self) -> Message {
         match self {
-            Self::GrantsStay => msg!("incomplete-grants-stay"),
-            Self::SingleItems => msg!("incomplete-single-items"),
             Self::Recordings => msg!("incomplete-recordings"),
             Self::OlderEntries => msg!("incomplete-older-entries"),
             Self::Digests => msg!("incomplete-digests"),

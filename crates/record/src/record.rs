@@ -10,7 +10,7 @@ use strongroom_profile::act::Act;
 use strongroom_types::named;
 use strongroom_types::{
     ActivityId, BatchId, CaseId, DeviceId, DrawId, HoldId, ItemId, KeyHash, Message, NodeId, PrincipalId, ProfileName,
-    Reason, RecordSeq, RemovalId, RequestId, UnitId, UnixMillis,
+    Reason, RecordSeq, Refusal, RemovalId, RequestId, UnitId, UnixMillis, msg, rows::encode,
 };
 
 /// The caller of a command. It is resolved to a principal inside `apply`, so that a revocation is effective at once.
@@ -558,6 +558,28 @@ impl Record {
             Some(Value::Bytes(_) | Value::Number(_) | Value::Time(_) | Value::Flag(_)) | None => None,
         }
     }
+}
+
+/// A message as the value of a fact. [`Record::fact_as_message`] reads it back.
+#[must_use]
+pub fn message_as_fact(message: &Message) -> Value {
+    match message_for_storage(message) {
+        Message::Prose(sentence) => Value::Text(sentence.into()),
+        typed => Value::Bytes(encode(&typed).into()),
+    }
+}
+
+/// A refusal as a row holds it.
+#[must_use]
+pub fn refusal_for_storage(refusal: Refusal) -> Refusal {
+    Refusal { message: message_for_storage(&refusal.message), remedy: message_for_storage(&refusal.remedy), ..refusal }
+}
+
+/// Leaves prose out, because an update of a library can reword its errors.
+fn message_for_storage(message: &Message) -> Message {
+    message
+        .clone()
+        .map_nested_parts(&|part| if matches!(part, Message::Prose(_)) { msg!("not-recorded") } else { part })
 }
 
 /// Bytes that are no record.

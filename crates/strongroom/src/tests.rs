@@ -80,7 +80,7 @@ fn this_build_has_a_new_number_and_at_most_one_new_rules_version() {
     assert!(!released.iter().any(|line| line.starts_with(own)), "raise the version in Cargo.toml after a release");
     let rules = |line: &String| line.split_once("rules version ")?.1.trim_end_matches(')').parse::<u32>().ok();
     let last = released.iter().filter_map(rules).max().expect("a release names its rules");
-    assert!(strongroom_machine::rules::NEWEST <= last + 1, "version {} serves until the next release", last + 1);
+    assert!(strongroom_machine::rules::CURRENT <= last + 1, "version {} serves until the next release", last + 1);
 }
 
 /// A package's histories hold the names too, and its verifier compares them.

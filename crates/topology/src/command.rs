@@ -62,10 +62,6 @@ pub enum Command {
         #[n(3)]
         #[cbor(default, skip_if = "is_unset")]
         whole: bool,
-        /// Whether districts that are about equally full take turns in ever new company. From rules version 7 on.
-        #[n(4)]
-        #[cbor(default, skip_if = "is_unset")]
-        mixes_districts: bool,
     },
     /// The volume takes no more chunks. Closing it again changes nothing.
     #[n(6)]
@@ -193,46 +189,6 @@ pub enum Command {
     NoteKind(#[n(0)] NodeId, #[n(1)] NodeKind),
 }
 
-impl Command {
-    /// The first rules version that knows it. A replica with older rules cannot read it.
-    #[must_use]
-    pub const fn min_rules_version(&self) -> u32 {
-        match self {
-            Self::RegisterNode(node) if !node.kind.serves_catalogue() => 6,
-            Self::EnsureVolume { mixes_districts: true, .. } => 7,
-            Self::PlanMoves(seen) | Self::RebalanceSlots(seen) if seen.spreads_rebuilds => 7,
-            Self::RegisterNode(_)
-            | Self::UpdateNode(_)
-            | Self::SetNodeState { .. }
-            | Self::SetVoters { .. }
-            | Self::DefineClass(_)
-            | Self::EnsureVolume { .. }
-            | Self::CloseVolume { .. }
-            | Self::AddVolumeBytes { .. }
-            | Self::MoveSlot(_)
-            | Self::NoteShardFault(_)
-            | Self::SettleRepairs(_)
-            | Self::NoteAbsentShards(_)
-            | Self::NoteScrub(_)
-            | Self::PlanMoves(_)
-            | Self::EndMove { .. }
-            | Self::NoteReachability(_)
-            | Self::SetDiskState { .. }
-            | Self::ForgetLeft { .. }
-            | Self::LeaveOldPlace(_)
-            | Self::NoteReturn(_)
-            | Self::SteerRebalance(_)
-            | Self::RebalanceSlots(_)
-            | Self::ReplaceKeys(_)
-            | Self::RestoreCluster
-            | Self::AdoptSlots(_) => 1,
-            Self::DropRepairs { .. } | Self::AbandonVolume(_) | Self::ReviveVolume(_) | Self::TransferDisk { .. } => 3,
-            Self::AdvanceReencoding(..) | Self::CountReencoded(..) => 5,
-            Self::SetSpan(_) | Self::ChangeKind(_) | Self::NoteKind(..) => 6,
-        }
-    }
-}
-
 /// Volumes whose slots are to go elsewhere, in the order in which they should.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct PlanMoves {
@@ -252,10 +208,6 @@ pub struct PlanMoves {
     #[n(4)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub stalled: Vec<VolumeId>,
-    /// Whether a lost slot goes behind the line that has least to carry. Before rules version 7 it stays in its district.
-    #[n(5)]
-    #[cbor(default, skip_if = "strongroom_types::is_default")]
-    pub spreads_rebuilds: bool,
 }
 
 /// The space that a disk reported.
@@ -425,7 +377,7 @@ pub struct ShardFault {
     pub reporter: NodeId,
     #[n(9)]
     pub seen_at: UnixMillis,
-    /// How many repairs had ended before the disk was asked. Rules before version 5 ignore it.
+    /// How many repairs had ended before the disk was asked.
     #[n(10)]
     pub repairs_before: Option<u64>,
 }

@@ -26,8 +26,6 @@ use crate::{
 pub use crate::command::KindChange;
 pub use crate::node_kind::NodeKind;
 
-/// The first rules version that knows storage nodes.
-pub const FIRST_RULES: u32 = 6;
 /// The fewest catalogue nodes that a change of kinds may leave: enough for three voters.
 pub const CATALOGUE_NODES_MIN: usize = 3;
 

@@ -95,9 +95,8 @@ pub fn apply(rows: &mut dyn Rows, command: &Command) -> Result<Result<Applied, R
         Command::SetNodeState { node, state } => nodes::set_node_state(rows, *node, *state),
         Command::SetVoters { voters } => nodes::set_voters(rows, voters),
         Command::DefineClass(class) => classes::define_class(rows, class),
-        Command::EnsureVolume { class, avoid, avoid_disks, whole, mixes_districts } => {
-            let wanted = volumes::Wanted { whole: *whole, mixes_districts: *mixes_districts };
-            volumes::ensure_open_volumes(rows, class, Avoid { nodes: avoid, disks: avoid_disks }, wanted)
+        Command::EnsureVolume { class, avoid, avoid_disks, whole } => {
+            volumes::ensure_open_volumes(rows, class, Avoid { nodes: avoid, disks: avoid_disks }, *whole)
         }
         Command::CloseVolume { volume, why } => volumes::close_volume(rows, *volume, *why),
         Command::AddVolumeBytes { volume, bytes } => volumes::add_bytes(rows, *volume, *bytes),

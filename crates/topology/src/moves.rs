@@ -47,18 +47,12 @@ pub(crate) struct Availability {
     nodes: Vec<NodeRow>,
     lost: Lost,
     pub(crate) has_span: bool,
-    spreads_rebuilds: bool,
 }
 
 impl Availability {
     pub(crate) fn read(rows: &dyn Rows) -> Result<Self, RowError> {
         let has_span = span::read_span(rows)?.is_some();
-        Ok(Self { nodes: read::nodes(rows)?, lost: Lost::read(rows)?, has_span, spreads_rebuilds: false })
-    }
-
-    /// The same, for choosing places in the way that `seen` asks for.
-    fn for_plan(rows: &dyn Rows, seen: &PlanMoves) -> Result<Self, RowError> {
-        Ok(Self { spreads_rebuilds: seen.spreads_rebuilds, ..Self::read(rows)? })
+        Ok(Self { nodes: read::nodes(rows)?, lost: Lost::read(rows)?, has_span })
     }
 
     pub(crate) fn nodes(&self) -> &[NodeRow] {
@@ -182,10 +176,7 @@ impl Availability {
                 // Nothing can be made anew out of too few: what is lost may come back, and must be found where it was.
                 MoveCause::Lost if self.remaining_redundancy(volume).is_none() => None,
                 // A lost shard is nowhere: it is better anywhere.
-                MoveCause::Lost if self.spreads_rebuilds => {
-                    candidates.choose_rebuild_place(&leaving(*slot, true), load)
-                }
-                MoveCause::Lost => elsewhere(*slot, true),
+                MoveCause::Lost => candidates.choose_rebuild_place(&leaving(*slot, true), load),
                 MoveCause::Drained | MoveCause::DurabilityPolicy | MoveCause::Rebalance => elsewhere(*slot, is_broken),
             };
             Some((*slot, to?, *cause))
@@ -229,7 +220,7 @@ pub(crate) fn read_disk_and_line_load(
 /// Plans the next move of volumes that need one, as far as there is room.
 pub(crate) fn plan_and_begin_moves(rows: &mut dyn Rows, asked: &PlanMoves) -> Outcome {
     let events = mark_emptied_nodes_drained(rows)?;
-    let standing = Availability::for_plan(rows, asked)?;
+    let standing = Availability::read(rows)?;
     let avoided = standing.avoided_places(asked);
     let candidates = Candidates::from_usable_nodes(&standing.nodes, avoided.as_avoid());
     let mut under_way = moves_under_way(rows)?;

@@ -89,11 +89,11 @@ impl<'a> Candidates<'a> {
     /// Those in the districts that the next volume takes under a span: the districts with the fewest open slots for
     /// each node, then the least loaded. One that has no open slot is among them, however small it is.
     ///
-    /// With a `lot`, the number of that volume, the lot decides among districts that are about equally full. By load alone,
+    /// The `lot`, which is the number of that volume, decides among districts that are about equally full. By load alone,
     /// the same districts would keep meeting, and only their lines would have shards to send in a rebuild.
     pub(crate) fn narrow_to_span_districts(
         &self,
-        (span, lot): (u32, Option<VolumeId>),
+        (span, lot): (u32, VolumeId),
         (class, scheme): (&ClassRow, ErasureScheme),
         open: &[VolumeRow],
         load: &Load,
@@ -101,8 +101,7 @@ impl<'a> Candidates<'a> {
         let mut districts: Vec<_> = self.nodes_by_district().into_values().collect();
         districts.sort_by_cached_key(|nodes| {
             let rank @ (_, least, _) = DistrictQueue::new(nodes, self.avoid, load).preference_key();
-            let drawn =
-                lot.map(|volume| (least.disk.bytes / EQUALLY_FULL_BYTES, deterministic_random(volume, nodes[0].id)));
+            let drawn = (least.disk.bytes / EQUALLY_FULL_BYTES, deterministic_random(lot, nodes[0].id));
             (total_slots_on_nodes(nodes, open) * crate::NODES_MAX / nodes.len(), drawn, rank)
         });
         let rooms: Vec<_> = districts.iter().map(|nodes| class.max_slots_per_district(nodes.len())).collect();

@@ -113,13 +113,7 @@ fn cluster_with_disks(nodes_in_districts: &[usize], disks: u64, promise: Durabil
 
 fn ensure_volume_command(avoid: &[u64]) -> Command {
     let avoid = avoid.iter().copied().map(NodeId).collect();
-    Command::EnsureVolume {
-        class: evidence_class_name(),
-        avoid,
-        avoid_disks: vec![],
-        whole: false,
-        mixes_districts: false,
-    }
+    Command::EnsureVolume { class: evidence_class_name(), avoid, avoid_disks: vec![], whole: false }
 }
 
 fn ensure_volumes(rows: &mut MemoryRows, avoid: &[u64]) -> Vec<VolumeRow> {

@@ -35,20 +35,13 @@ const VOLUMES_LEFT_OUT: u64 = 1 << 20;
 /// So many moves of one volume may have been that nobody knows of.
 const EPOCHS_UNKNOWN_MAX: u32 = 1 << 16;
 
-/// The kind of volumes that [`ensure_open_volumes`] is asked for.
-#[derive(Clone, Copy)]
-pub(crate) struct Wanted {
-    pub(crate) whole: bool,
-    pub(crate) mixes_districts: bool,
-}
-
 /// Answers with the open volumes that new chunks can go to: all of the widest scheme that the reachable nodes can
 /// carry, as many as those nodes can carry side by side. Repeating it with the same nodes opens nothing more.
 /// With a span, there are also enough of them for every district to have a slot.
 ///
 /// `whole` asks for volumes of 1+m instead: a chunk of a few KiB takes as much of the disks there as cut, and half the calls
 /// and syncs. They stand open beside the others.
-pub(crate) fn ensure_open_volumes(rows: &mut dyn Rows, name: &ClassName, avoid: Avoid<'_>, kind: Wanted) -> Outcome {
+pub(crate) fn ensure_open_volumes(rows: &mut dyn Rows, name: &ClassName, avoid: Avoid<'_>, whole: bool) -> Outcome {
     let class = CLASSES.read(rows, name)?.ok_or_else(|| Refusal::not_found(msg!("the-storage-class", class = name)))?;
     let nodes = read::nodes(rows)?;
     let lost = Lost::read(rows)?;
@@ -58,7 +51,7 @@ pub(crate) fn ensure_open_volumes(rows: &mut dyn Rows, name: &ClassName, avoid: 
     let candidates = Candidates::from_usable_nodes(&nodes, avoid);
     let widest =
         candidates.widest_scheme(&class).ok_or_else(|| place::durability_unmet_refusal(&class, &nodes, avoid))?;
-    let scheme = if kind.whole { widest.with_one_data_shard() } else { widest };
+    let scheme = if whole { widest.with_one_data_shard() } else { widest };
 
     let wanted = (candidates.node_count() / scheme.total_shards()).clamp(1, OPEN_VOLUMES_WANTED_MAX);
     let (mut fitting, others): (Vec<_>, Vec<_>) = read::open_volumes(rows, name)?
@@ -73,20 +66,18 @@ pub(crate) fn ensure_open_volumes(rows: &mut dyn Rows, name: &ClassName, avoid: 
     };
     if are_too_few(&fitting) {
         let mut load = Load::new(&read::all_rows(&DISK_USE, rows, &())?, &read::open_volumes_of_all_classes(rows)?);
-        // Storage nodes exist only from rules version 6 on, so earlier logs place as they did.
         let counts_nodes = nodes.iter().any(|node| !node.kind.serves_catalogue());
         while are_too_few(&fitting) {
             if counts_nodes {
                 load.set_busy_slots_per_node(&fitting);
             }
             let next = META.read(rows, &())?.unwrap_or(MetaRow::FIRST).next_volume;
-            let lot = kind.mixes_districts.then_some(next);
             // A volume without a span leaves districts out too, if there are more than it has slots.
             let slot_count = u32::try_from(scheme.total_shards()).expect("at most 20 slots");
-            let leaves_out = kind.mixes_districts && candidates.district_count() > scheme.total_shards();
+            let leaves_out = candidates.district_count() > scheme.total_shards();
             let span = span.or_else(|| leaves_out.then_some(slot_count));
             let near =
-                span.map(|span| candidates.narrow_to_span_districts((span, lot), (&class, scheme), &fitting, &load));
+                span.map(|span| candidates.narrow_to_span_districts((span, next), (&class, scheme), &fitting, &load));
             let slots = near.as_ref().unwrap_or(&candidates).choose_slots(scheme, &load);
             let opened = create_open_volume(rows, &class, scheme, slots)?;
             load.add_opened_volume(&opened);

@@ -43,12 +43,6 @@ impl ArchiveSettings {
         self.place.starts_with("https://") || self.place.starts_with("http://")
     }
 
-    /// Whether the address is `https://BUCKET.HOST#PREFIX`, which rules version 4 refuses.
-    #[must_use]
-    pub fn has_hash_mark_prefix(&self) -> bool {
-        self.is_bucket() && self.place.contains('#')
-    }
-
     /// Warnings for people who rely on it.
     #[must_use]
     pub fn warnings(&self) -> Vec<crate::Message> {

@@ -1,6 +1,6 @@
 //! Tells the number of a case from what spreadsheets and exports make of one. These are guesses, so no rule goes by them.
 
-use crate::{Message, msg, text::fold_lookalikes, unicode};
+use crate::{Message, msg, text::fold_lookalikes};
 
 /// What stands between several values in one cell.
 pub const SEPARATORS: [char; 7] = ['、', ',', '，', ';', '；', '|', '\n'];
@@ -51,7 +51,7 @@ pub fn may_be_spreadsheet_mangled(number: &str) -> bool {
 pub fn is_totals_footer(said: &str) -> bool {
     let said = fold_lookalikes(said);
     FOOTERS.split('|').filter_map(|word| said.strip_prefix(word)).any(|rest| {
-        let unit = rest.trim_start_matches(unicode::is_numeric);
+        let unit = rest.trim_start_matches(char::is_numeric);
         unit.is_empty() || unit.starts_with([':', '条', '件', '个', '项', '行', '页'])
     })
 }
@@ -72,12 +72,12 @@ pub fn is_formatted_as_amount(number: &str) -> bool {
 /// Whether it has a numeral other than 0.
 #[must_use]
 pub fn has_nonzero_numeral(said: &str) -> bool {
-    said.contains(|letter: char| unicode::is_numeric(letter) && letter != '0')
+    said.contains(|letter: char| letter.is_numeric() && letter != '0')
 }
 
 /// A space parts two numbers only if they are built alike.
 fn holds_several_numbers(said: &str) -> bool {
-    let shapes: Vec<_> = said.split_whitespace().map(|word| word.replace(unicode::is_numeric, "")).collect();
+    let shapes: Vec<_> = said.split_whitespace().map(|word| word.replace(char::is_numeric, "")).collect();
     said.contains(SEPARATORS) || matches!(&shapes[..], [one, other, ..] if one == other && !one.is_empty())
 }
 

@@ -42,7 +42,6 @@ mod thread_safe;
 pub mod time;
 mod timing;
 mod unexplained;
-pub mod unicode;
 
 mod cbor;
 

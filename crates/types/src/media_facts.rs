@@ -73,14 +73,6 @@ named! {
     }
 }
 
-impl Finding {
-    /// Whether only the service of a station finds it. Rules before version 4 know none of these.
-    #[must_use]
-    pub const fn is_found_only_by_station(self) -> bool {
-        self as u8 >= Self::Marked as u8 && self as u8 <= Self::ClockFault as u8
-    }
-}
-
 /// The facts with which an original is sealed. Where the length is unknown, it ends when it starts.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct FileDescription {
@@ -127,7 +119,7 @@ pub struct MediaFacts {
     /// In order. Where a file has too many, the last reaches to its end.
     #[n(11)]
     pub pauses: Vec<Pause>,
-    /// Where its picture is dark, in order. None if that was not checked. Rules before version 6 know neither list.
+    /// Where its picture is dark, in order. None if that was not checked.
     #[n(12)]
     pub dark: Option<Vec<Pause>>,
     /// Where it has no sound, in order. None if that was not checked.

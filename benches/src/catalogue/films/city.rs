@@ -115,13 +115,7 @@ impl City {
 
 pub(super) fn open_volumes(maker: &mut Maker) -> Result<Vec<VolumeId>> {
     let class = CLUSTER.read(&maker.rows, &())?.context("no cluster")?.class.parse()?;
-    let ensure = topology::Command::EnsureVolume {
-        class,
-        avoid: Vec::new(),
-        avoid_disks: Vec::new(),
-        whole: false,
-        mixes_districts: false,
-    };
+    let ensure = topology::Command::EnsureVolume { class, avoid: Vec::new(), avoid_disks: Vec::new(), whole: false };
     let answer = submit_as_node(maker, LEADER, ensure.into())?;
     let Answer::Topology(topology::Answer::Volumes(volumes)) = answer else { bail!("no volumes: {answer:?}") };
     Ok(volumes.iter().map(|volume| volume.id).collect())

@@ -1,11 +1,10 @@
-//! The agency's catalogue as rules version 5 leaves it, with bytes, companions, restrictions and holds.
+//! The agency's catalogue, with bytes, companions, restrictions and holds.
 
 use std::time::Instant;
 
 use anyhow::Result;
 use strongroom_custody::{
     Command,
-    base::rules::VERSION,
     ingest::upload::SealOriginal,
     item::{
         manifest::{ChunkEntry, ManifestRun},
@@ -25,7 +24,7 @@ use strongroom_types::{
     media_facts::MediaFacts, rows::Rows, time::DAY_MS,
 };
 
-use super::{EARLIER, FIRST, office};
+use super::office;
 use crate::{
     catalogue::{
         agency::{self, ITEMS_PER_CASE},
@@ -49,7 +48,6 @@ pub(super) fn populate_catalogue(mut load: BulkLoad, count: u64) -> Result<()> {
     let start = Instant::now();
     let mut rows = Making::default();
     let mut random = Random::new(1);
-    VERSION.write(&mut rows, &(), &FIRST.0);
     office::create_trial_cluster(&mut rows)?;
     (0..FIRST_TICKS).try_for_each(|_| office::tick(&mut rows))?;
     for number in 0..agency::UNITS {
@@ -70,12 +68,9 @@ pub(super) fn populate_catalogue(mut load: BulkLoad, count: u64) -> Result<()> {
             print_progress(&format!("holds: {done} of {count} items, {:.0?}", start.elapsed()));
         }
     }
-    // Version 5 places only 200 holds by query, but obeys all that it finds.
-    VERSION.write(&mut rows, &(), &EARLIER.0);
     for number in 0..QUERY_HOLDS {
         office::apply_as_role(&mut rows, Role::Legal, query_hold_command(number, count)?)?;
     }
-    VERSION.write(&mut rows, &(), &FIRST.0);
     office::advance_clock_days(&mut rows, DUE_AFTER_DAYS - agency::OLDER_BY_DAYS)?;
     load.add_rows(&rows.new)?;
     load.add_rows(&rows.shared)?;

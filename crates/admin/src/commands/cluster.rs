@@ -53,10 +53,7 @@ pub(crate) enum Cluster {
     Inventory(deploy::questions::Questions),
     Deploy(deploy::Deploy),
     Upgrade(deploy::upgrade::Upgrade),
-    Rules {
-        #[command(subcommand)]
-        step: Option<rules::Rules>,
-    },
+    Rules,
     Admit {
         request: PathBuf,
         #[arg(long, value_name = "NODE")]
@@ -158,7 +155,7 @@ impl Cluster {
             Self::Inventory(questions) => questions.run(globals),
             Self::Deploy(deploy) => Box::pin(deploy.run(globals)).await,
             Self::Upgrade(upgrade) => Box::pin(upgrade.run(globals)).await,
-            Self::Rules { step } => Box::pin(rules::show_hold_or_commit_rules(globals, &ops()?, step)).await,
+            Self::Rules => Box::pin(rules::show_rules(globals, &ops()?)).await,
             Self::Keys(keys) => keys.run(globals).await,
             Self::Witness(witness) => witness.run(globals).await,
             Self::TimeAuthority(authority) => authority.run(globals).await,

@@ -1,8 +1,8 @@
-//! What a head costs in each format, the step from one to the other, and heads that cannot be read.
+//! What a head costs, the step from format 1 to format 2, and heads that cannot be read.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use strongroom_archive::{
-    layout::{self, Format, Head},
+    layout::{self, Format},
     targets::Object,
 };
 use strongroom_types::UnixMillis;
@@ -15,6 +15,19 @@ impl World {
             backup_key().decrypt_in_place(&mut self.target.lock_state().objects[name].0.clone()).unwrap(),
         )
         .unwrap()
+    }
+
+    /// Stops the jobs, and leaves the archive with heads of format 1, which name every part and have no lists.
+    async fn rewrite_heads_in_format_1(&mut self) {
+        self.jobs.shutdown().await;
+        for (_, listed) in layout::list_heads(&self.target, "").await.unwrap() {
+            let head = layout::open_head(&self.target, &backup_key(), &listed).await.unwrap().unwrap();
+            let mut fields = serde_json::to_value(&head).unwrap();
+            fields["format"] = "strongroom-archive/1".into();
+            fields.as_object_mut().unwrap().remove("tree").unwrap();
+            let bytes = backup_key().encrypt(&serde_json::to_vec(&fields).unwrap());
+            self.target.lock_state().objects.get_mut(&head.name).unwrap().0 = bytes;
+        }
     }
 
     /// The bytes of heads, lists and indexes that one more item costs.
@@ -38,31 +51,41 @@ fn objects_of_parts(parts: &[layout::MetadataPart]) -> std::collections::BTreeSe
 }
 
 #[tokio::test(start_paused = true)]
-#[allow(clippy::print_stdout, reason = "the design note quotes these counts")]
-async fn a_head_costs_what_changed_and_an_upgrade_keeps_the_tables() {
-    let mut world = World::with_rules_version(5, 4000, None).await;
+async fn an_archive_of_format_1_is_read_back_and_goes_on_in_format_2_with_its_tables() {
+    let mut world = World::new(60_000, None).await;
+    world.rewrite_heads_in_format_1().await;
+    let flat = world.newest_readable_head().await.unwrap();
+    assert_eq!((flat.format, flat.lists.len(), world.try_restore_tables().await), (Format::Flat, 0, Ok(2)));
+    let flat_heads = world.object_names_with_prefix("heads/");
+
+    world.restart_jobs();
+    assert_eq!(world.run_read_back().await, [0, 0]);
+    world.archive_more_items(1).await;
+    let tree = world.newest_readable_head().await.unwrap();
+    assert_eq!((tree.format, &tree.tables[0].object), (Format::Tree, &flat.tables[0].object));
+    world
+        .wait_until_checking("the pruning", |_| world.object_names_with_prefix("heads/").is_disjoint(&flat_heads))
+        .await;
+    assert_eq!((world.try_restore_tables().await, world.run_read_back().await), (Ok(2), [0, 0]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_head_costs_what_changed() {
+    let mut world = World::new(4000, None).await;
     world.shared_tables = 500;
     world.restart_jobs();
-    world.archive_more_items(23).await;
-    let (flat_bytes, flat) = (world.measure_bytes_per_item().await, world.newest_readable_head().await.unwrap());
-    let stored = world.decrypt_object_json(&flat.name);
-    assert_eq!((&stored["format"], stored.get("tree")), (&json!("strongroom-archive/1"), None));
-    assert!(world.decrypt_object_json(&flat.indexes[0].object.name)[0]["receipt"].is_string());
-
-    world.cluster.catalog.use_newest_rules();
-    world.archive_more_items(1).await;
+    world.archive_more_items(25).await;
     let first = world.newest_readable_head().await.unwrap();
     // A writer that starts finds its lists again.
     world.restart_jobs();
     let (tree_bytes, tree) = (world.measure_bytes_per_item().await, world.newest_readable_head().await.unwrap());
-    let for_an_item = |head: &Head| head.indexes.iter().map(|part| part.size_bytes).sum::<u64>() / head.items.unwrap();
-    println!("a head: {flat_bytes} and {tree_bytes} bytes; an item: {} and {}", for_an_item(&flat), for_an_item(&tree));
-    assert!(tree_bytes * 2 < flat_bytes && for_an_item(&tree) * 3 < for_an_item(&flat) * 2);
+    let listing_bytes = serde_json::to_vec(&tree.parts().collect::<Vec<_>>()).unwrap().len();
+    assert!(tree_bytes < listing_bytes, "{tree_bytes} bytes, and two heads that list all take twice {listing_bytes}");
     let new_lists = objects_of_parts(&tree.lists).difference(&objects_of_parts(&first.lists)).count();
     assert!(new_lists * 2 < tree.lists.len(), "{new_lists} of {}", tree.lists.len());
     assert_eq!(tree.indexes[0].object, first.indexes[0].object);
     assert_eq!((tree.format, tree.tables.len()), (Format::Tree, 501));
-    assert_eq!(objects_of_parts(&tree.tables).intersection(&objects_of_parts(&flat.tables)).count(), 500);
+    assert_eq!(objects_of_parts(&tree.tables).intersection(&objects_of_parts(&first.tables)).count(), 500);
     let entries = tree
         .indexes
         .iter()

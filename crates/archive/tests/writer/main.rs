@@ -96,12 +96,7 @@ struct World {
 impl World {
     /// With one archived item.
     async fn new(every_ms: i64, fault: Option<Fault>) -> Self {
-        Self::with_rules_version(strongroom_machine::rules::NEWEST, every_ms, fault).await
-    }
-
-    async fn with_rules_version(rules: u32, every_ms: i64, fault: Option<Fault>) -> Self {
         let cluster = Cluster::new().await;
-        cluster.catalog.set_rules(rules);
         let (item, ..) = cluster.ingest(&cluster.engine(), b"footage").await.unwrap();
         cluster.engine().wait_for_receipt(item, strongroom_types::RecordSeq(0)).await.unwrap();
         let mut world = Self {

@@ -15,8 +15,8 @@ use strongroom_types::{ItemId, NodeId, Role, UnixMillis};
 use crate::World;
 
 /// Packs for three lanes, and three nodes of which `running` work.
-async fn three_node_world(rules: u32, running: u64) -> World {
-    let mut world = World::with_rules_version(rules, 1000, None).await;
+async fn three_node_world(running: u64) -> World {
+    let mut world = World::new(1000, None).await;
     let lane = |name: &String| u64::from_str_radix(name.rsplit('/').next().unwrap(), 16).unwrap() % 3;
     for _ in 0..60 {
         if world.object_names_with_prefix("packs/").iter().map(lane).collect::<BTreeSet<_>>().len() == 3 {
@@ -39,17 +39,15 @@ fn check_and_list_pack_readers(world: &World) -> Vec<u64> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn g1_nodes_share_a_read_back_from_rules_version_6_on() {
-    for (rules, expected) in [(5, vec![1]), (6, vec![1, 2, 3])] {
-        let world = three_node_world(rules, 3).await;
-        assert_eq!(world.run_read_back().await, [0, 0]);
-        assert_eq!(check_and_list_pack_readers(&world), expected);
-    }
+async fn g1_nodes_share_a_read_back() {
+    let world = three_node_world(3).await;
+    assert_eq!(world.run_read_back().await, [0, 0]);
+    assert_eq!(check_and_list_pack_readers(&world), [1, 2, 3]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn g1_a_read_back_waits_for_every_lane_and_others_take_over_from_a_node_that_is_gone() {
-    let world = three_node_world(6, 2).await;
+    let world = three_node_world(2).await;
     world.submit_as(Role::Ops, VerifyArchive { name: "nas".to_owned() }).await;
     world.pass_seconds_checking(10).await;
     assert_eq!(world.archive_row().verification.unwrap().finished_at, None);

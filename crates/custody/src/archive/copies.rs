@@ -13,7 +13,6 @@ use strongroom_types::{
 
 use super::{ArchiveRegister, ArchiveRow, CopyCounts, PendingKeyErasure};
 use crate::{
-    base::rules::Rules,
     item::{ITEMS, index::IndexCoverage, loss::LOSSES},
     keeping::standing::{self, AllowedReaders, ItemStatus},
     registers::decision::Decision,
@@ -174,7 +173,7 @@ pub fn archives_with_damaged_copy(rows: &dyn Rows, item: ItemId) -> Result<Vec<S
     Ok(names)
 }
 
-/// The items that a command may have sealed, lost, recovered or taken out. From rules version 5 on, any change of standing counts.
+/// The items whose standing a command may have changed.
 pub(crate) fn changed_items(changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>) -> BTreeSet<ItemId> {
     let of_items = changes.keys().filter(|(table, _)| [ITEMS.id, LOSSES.id].contains(table));
     of_items.filter_map(|(_, key)| ItemId::try_from(key.as_slice()).ok()).collect()
@@ -323,14 +322,8 @@ pub(super) fn write_or_remove_copy(
 fn state_of_incomplete_copy(rows: &dyn Rows, item: ItemId) -> Result<CopyState, RowError> {
     Ok(match standing::item_status(rows, item)? {
         Some(ItemStatus::Lost(_)) => CopyState::Lost,
-        Some(ItemStatus::Stored(AllowedReaders::Secret(_)))
-            if Rules::read(rows)?.tracks_item_status_and_holder_copies() =>
-        {
-            CopyState::Withheld
-        }
-        Some(ItemStatus::Stored(AllowedReaders::Secret(_) | AllowedReaders::Restricted | AllowedReaders::None)) => {
-            CopyState::Queued
-        }
+        Some(ItemStatus::Stored(AllowedReaders::Secret(_))) => CopyState::Withheld,
+        Some(ItemStatus::Stored(AllowedReaders::Restricted | AllowedReaders::None)) => CopyState::Queued,
         // `align` takes its row away.
         Some(ItemStatus::Removed(_) | ItemStatus::Disposed(_)) | None => CopyState::Queued,
     })

@@ -16,7 +16,6 @@ use super::{
 use crate::{
     base::{
         record::{Fact, Value},
-        rules::Rules,
         step::Stop,
     },
     registers::decision::Decision,
@@ -78,17 +77,6 @@ pub enum ArchiveEvent {
 }
 
 impl ArchiveEvent {
-    pub(crate) const fn min_rules_version(&self) -> Rules {
-        if matches!(self, Self::Divided(_) | Self::Read(_)) {
-            return Rules(6);
-        }
-        let is_new = matches!(
-            self,
-            Self::Forks(_) | Self::ReadBackDue | Self::Copied(_) | Self::Verified(ReadBack { unread: 1.., .. })
-        );
-        Rules(if is_new { 5 } else { 4 })
-    }
-
     /// The act of its record, or of its refusal.
     pub(crate) const fn act(&self) -> Act {
         match self {
@@ -144,7 +132,7 @@ pub(crate) fn apply_archive_note(decision: &mut Decision<'_>, command: &NoteArch
     let archive = register.find_by_id(command.archive)?;
     if let Some((items, facts)) = apply_event(decision, archive, &command.note)? {
         let facts = BTreeMap::from_iter(facts.into_iter().chain([(Fact::Archive, archive.name.as_str().into())]));
-        if command.note.act() == Act::ArchiveDamage && decision.rules.knows_cluster_histories() {
+        if command.note.act() == Act::ArchiveDamage {
             archive.damaged_at = Some(decision.wall);
         }
         decision.append_record(command.note.act(), Rule::C4, items, facts);
@@ -196,9 +184,7 @@ fn apply_event(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &Arc
             let mut erased = archive.erasures.iter().map(|erasure| erasure.last).rfind(|last| last < before);
             archive.erasures.retain(|erasure| erasure.last >= *before);
             // The batches of a long series share an entry with whatever was erased between them.
-            if let Some(shared) = archive.erasures.first_mut().filter(|erasure| erasure.first < *before)
-                && decision.rules.counts_archive_erasure_mid_series()
-            {
+            if let Some(shared) = archive.erasures.first_mut().filter(|erasure| erasure.first < *before) {
                 shared.first = *before;
                 erased = Some(RecordSeq(before.0 - 1));
             }
@@ -227,8 +213,7 @@ fn apply_event(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &Arc
             };
             let Some(known) = archive.verification.as_mut().filter(|known| is_open(known)) else { return Ok(None) };
             // A node that recovers reads beside the one that stood in for it, and lacks what that one has found.
-            let damaged =
-                if decision.rules.knows_cluster_histories() { now.damaged.max(known.damaged) } else { now.damaged };
+            let damaged = now.damaged.max(known.damaged);
             let now = ReadBack { finished_at: now.finished_at.map(|_| decision.wall), damaged, ..*now };
             *known = now;
             archive.lanes.clear();
@@ -287,9 +272,7 @@ fn mark_pack_copies_suspect(
             decision.wall,
         )?;
     }
-    if let Some(open) = archive.verification.as_mut().filter(|known| known.finished_at.is_none())
-        && decision.rules.knows_cluster_histories()
-    {
+    if let Some(open) = archive.verification.as_mut().filter(|known| known.finished_at.is_none()) {
         // Whichever job has found them, the read-back no longer meets them.
         open.damaged = open.damaged.saturating_add(found.len() as u64);
     }

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use strongroom_profile::act::Act;
 use strongroom_types::{ClusterId, Message, PrincipalId, msg};
 
-use crate::base::rules::Rules;
 use crate::{
     base::{
         context::{PasskeyAssertion, Signature},
@@ -77,7 +76,7 @@ impl Passkeys {
             passkey: Some(Box::new(asserted)),
         };
         let rp_id = self.rp_id.as_deref().unwrap_or(TRIAL_RP_ID);
-        let verified = assertion::verify(Rules::NEWEST, rp_id, &signature).map_err(|refusal| refusal.message)?;
+        let verified = assertion::verify(rp_id, &signature).map_err(|refusal| refusal.message)?;
         if !self.is_key_owned_by_signer(record, signature::signer_key_hash(&signature).as_bytes()) {
             return Err(msg!("passkey-not-valid-for-signer"));
         }

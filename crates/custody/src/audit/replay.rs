@@ -26,7 +26,7 @@ use crate::{
     base::{
         cluster::newest_first_key,
         record::{Fact, Record, Value},
-        rules::Rules,
+        rules,
     },
     keeping::{
         KeepingRow,
@@ -316,7 +316,7 @@ pub fn find_unsupported_rules_version(record: &Record) -> Option<Unknown> {
     state.id().filter(|id| ["state-rules-first", "state-rules-raised"].contains(id))?;
     let version = |part: &Message| if let Message::Number(number) = part { u64::try_from(*number).ok() } else { None };
     let newest = state.self_and_nested_parts().into_iter().filter_map(version).max()?;
-    (newest > Rules::NEWEST.0.into()).then_some(Unknown::Rules(newest))
+    (newest > rules::CURRENT.into()).then_some(Unknown::Rules(newest))
 }
 
 /// A record and where it stands.

@@ -12,7 +12,7 @@ use strongroom_types::{
     text,
 };
 
-use crate::base::{check::sha256, rules::Rules, step::Stop};
+use crate::base::{check::sha256, step::Stop};
 
 /// The spellings of each normal form.
 pub(crate) const SPELLINGS: Table<Form, Vec<String>> = Table::new(134, "name_spellings");
@@ -92,10 +92,7 @@ pub fn list_look_alikes(rows: &dyn Rows, limit: usize) -> Result<(Vec<LookAlikeN
 pub type LookAlikeNames = (Register, Vec<String>);
 
 /// Files a new name. Refuses one that hides a character, or looks like another.
-pub(crate) fn claim_name<N: RegisteredName>(rows: &mut dyn Rows, rules: Rules, name: &N) -> Result<(), Stop> {
-    if !rules.normalises_names() {
-        return Ok(());
-    }
+pub(crate) fn claim_name<N: RegisteredName>(rows: &mut dyn Rows, name: &N) -> Result<(), Stop> {
     let name = name.to_string();
     if let Some(other) = read_spellings(rows, N::REGISTER, &name)?.into_iter().find(|other| *other != name) {
         let message = msg!("name-looks-like-another", given = Message::quoted(&name), name = Message::quoted(&other));
@@ -111,8 +108,8 @@ pub(crate) fn claim_name<N: RegisteredName>(rows: &mut dyn Rows, rules: Rules, n
 }
 
 /// Frees a name that nothing has any more.
-pub(crate) fn release_name<N: RegisteredName>(rows: &mut dyn Rows, rules: Rules, name: &N) -> Result<(), RowError> {
-    if rules.normalises_names() { add_or_remove_spelling(rows, N::REGISTER, &name.to_string(), false) } else { Ok(()) }
+pub(crate) fn release_name<N: RegisteredName>(rows: &mut dyn Rows, name: &N) -> Result<(), RowError> {
+    add_or_remove_spelling(rows, N::REGISTER, &name.to_string(), false)
 }
 
 /// Files the next page of a register's older names. Every tick does.

@@ -10,7 +10,7 @@ use crate::{
         cluster::{COUNTERS, newest_first_key},
         step::Stop,
     },
-    disposal::{batches::DISPOSAL_BY_ITEM, earlier},
+    disposal::batches::DISPOSAL_BY_ITEM,
     field::{
         naming::{self, NAME_NUMBERS},
         report,
@@ -36,9 +36,6 @@ pub(super) fn replace_item_by_tombstone(
     item: &ItemRow,
     tombstone: &Tombstone,
 ) -> Result<(), Stop> {
-    if !decision.rules.ties_companions_by_every_name() {
-        return earlier::replace_item_by_tombstone(decision, id, item, tombstone);
-    }
     // Leave the trace first, while the item's rows can still be read.
     let going = report::report_facts_of_departing_item(&*decision.rows, id, item, decision.wall)?;
     trace::write_trace(decision.rows, id, item, &going);
@@ -51,7 +48,7 @@ pub(super) fn replace_item_by_tombstone(
     tombstone::write_tombstone(decision.rows, id, tombstone);
     // After the rule, `apply` expires the open uploads of the same bytes, which have keys of their own.
     decision.gone.insert(id, (item.original.size_bytes, item.original.blake3));
-    save_activity_and_source_ties(decision.rows, id, item)?;
+    save_activity_and_source_ties(decision.rows, id, item);
 
     let mut counters = COUNTERS.read(&*decision.rows, &())?.unwrap_or_default();
     counters.items -= 1;
@@ -91,12 +88,11 @@ fn remove_from_duplicate_index(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) 
 
 /// Saves the ties that only the item's description knew, so that a hold on the item still reaches its activity, and
 /// its film or original.
-fn save_activity_and_source_ties(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
+fn save_activity_and_source_ties(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) {
     if let Some(activity) = &item.description.activity {
         tombstone::SENT_WITH.write(rows, &id, activity);
     }
-    if let Some(whole) = derived::protection_source_item(&*rows, &item.description)? {
+    if let Some(whole) = derived::protection_source_item(&item.description) {
         derived::tie_part_to_whole(rows, whole, id);
     }
-    Ok(())
 }

@@ -124,7 +124,7 @@ impl Awaited<'_> {
         let earlier = series.as_ref().map_or(0, |(_, all)| (all.disks_pending + all.replicas_pending) as usize);
         let saves_records = series.is_some() || count > joint::SINGLE_PARTS_MAX;
         let fits_one_record = earlier + count <= joint::PARTS_MAX;
-        let is_joint = decision.rules.awaits_only_placed_disks() && saves_records && fits_one_record;
+        let is_joint = saves_records && fits_one_record;
         execution.joint = is_joint.then_some(execution.step.seq);
         if is_joint && let Some((series, all)) = series {
             all.joint = execution.joint;
@@ -134,22 +134,16 @@ impl Awaited<'_> {
     }
 
     /// Says in the execution's record whom it waits for. The two counts are those of the records to come.
-    pub(crate) fn add_scope_facts(self, decision: &Decision<'_>, execution: &ExecutionRow, facts: &mut Facts) {
+    pub(crate) fn add_scope_facts(self, execution: &ExecutionRow, facts: &mut Facts) {
         let all = SiteCounts { disks: self.disks.len() as u64, replicas: self.replicas.len() as u64 };
-        let (scope, records) = match execution.joint {
-            Some(_) => (AwaitedSites::Joint(all), SiteCounts::default()),
-            None if decision.rules.awaits_only_placed_disks() => (AwaitedSites::Placed, all),
-            None => (AwaitedSites::Everybody, all),
-        };
-        // Verifiers up to 0.2.0 cannot count a joint attestation. With 0 here they accept it as erased by nobody, and with
-        // the true counts they say that a disk has not erased. Without the counts, they cannot read the record.
-        if execution.joint.is_none() || !decision.rules.omits_counts_of_joint_erasures() {
-            facts.extend([(Fact::DiskCount, records.disks.into()), (Fact::ReplicaCount, records.replicas.into())]);
+        if execution.joint.is_some() {
+            // No site writes a record of its own, and counts of 0 would read as an erasure by nobody.
+            AwaitedSites::Joint(all).add_to_facts(facts);
+        } else {
+            facts.extend([(Fact::DiskCount, all.disks.into()), (Fact::ReplicaCount, all.replicas.into())]);
+            AwaitedSites::Placed.add_to_facts(facts);
         }
-        scope.add_to_facts(facts);
-        if decision.rules.accounts_for_removed_media() {
-            attestation::add_removed_media_fact(facts);
-        }
+        attestation::add_removed_media_fact(facts);
     }
 
     /// Gives each a part under `number`. The execution does not wait for one that was closed as lost before.
@@ -174,7 +168,7 @@ impl Awaited<'_> {
                 }
                 PARTS_PENDING.write(rows, &(keeper, execution.step.seq), &number);
             } else if execution.joint.is_some() {
-                joint::allow_late_attestation(rows, number, keeper)?;
+                joint::allow_late_attestation(rows, number, keeper);
             }
             PARTS.write(rows, &(number, keeper), &SiteErasureRow { node, state });
         }
@@ -206,9 +200,7 @@ pub(crate) fn note_disk_progress(decision: &mut Decision<'_>, command: &NoteEras
         last_order_completed_by_disk(&*decision.rows, command.disk)?.is_some_and(|done| done >= command.order);
     if is_repeated {
         // A disk that returns may have followed every order already.
-        if decision.rules.lets_returned_disk_join_attestation()
-            && closing::is_lost_but_in_cluster(&*decision.rows, keeper)?
-        {
+        if closing::is_lost_but_in_cluster(&*decision.rows, keeper)? {
             LOST.remove(decision.rows, &keeper);
         }
         return Ok(command.order);

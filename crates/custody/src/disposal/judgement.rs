@@ -3,7 +3,7 @@
 use strongroom_types::{ItemId, Refusal, Rule, UnixMillis, msg, rows::Rows};
 
 use crate::{
-    base::{rules::Rules, step::Stop},
+    base::step::Stop,
     disposal::{BatchItemRow, BatchRow, batches},
     item::{ItemRow, read_sealed, recording::Recording},
     keeping::{self, Given},
@@ -39,7 +39,7 @@ pub(super) fn judge_items(decision: &Decision<'_>, batch: &BatchRow, now: UnixMi
     let check_may_go = |id: ItemId, listed: &BatchItemRow| -> Result<ItemRow, Stop> {
         let item = read_sealed(rows, id)?;
         reasons_to_keep.refuse_if_kept(id, &item, now)?;
-        refuse_change_since_proposal(rows, decision.rules, batch, id, listed)?;
+        refuse_change_since_proposal(rows, batch, id, listed)?;
         Ok(item)
     };
 
@@ -58,16 +58,12 @@ pub(super) fn judge_items(decision: &Decision<'_>, batch: &BatchRow, now: UnixMi
 /// proposal, so they answer for nothing later.
 pub fn refuse_change_since_proposal(
     rows: &dyn Rows,
-    rules: Rules,
     batch: &BatchRow,
     id: ItemId,
     listed: &BatchItemRow,
 ) -> Result<(), Stop> {
-    if rules.ends_all_decisions_by_validity() {
-        refuse_later_case(rows, batch, id)?;
-        refuse_later_restriction(rows, batch, id, listed)?;
-    }
-    Ok(())
+    refuse_later_case(rows, batch, id)?;
+    refuse_later_restriction(rows, batch, id, listed)
 }
 
 /// Refuses an item whose recording was bound to a case after the proposal, or is in a case that is changing hands.

@@ -35,7 +35,6 @@ use crate::{
         check::{check_reason, join_names, refuse_future_time},
         cluster::newest_first_key,
         record::{Fact, Facts},
-        rules::Rules,
         step::{DisposalStepRow, Stop},
         stored_key,
     },
@@ -56,7 +55,7 @@ use crate::{
     field::ties,
     holders,
     item::{
-        ItemRow, bytes, read_sealed,
+        ItemRow, read_sealed,
         recording::Recording,
         tombstone::{RemovedItem, Tombstone},
     },
@@ -121,9 +120,6 @@ pub fn refuse_unless_secret(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(
 /// An item that was made of a secret, or has its bytes, shows it too, and must not be forgotten here. Another removal
 /// or a disposal that is only pending does not count: it can be withdrawn.
 pub fn refuse_omitted_derived_items(rows: &dyn Rows, named: &[ItemId], original: ItemId) -> Result<(), Stop> {
-    if !Rules::read(rows)?.protects_whole_recordings() {
-        return disposal::earlier::refuse_omitted_derived_items(rows, named, original);
-    }
     let mut omitted = Vec::new();
     for member in Recording::load(rows, original)?.stored_members() {
         if !named.contains(&member)
@@ -319,9 +315,6 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     let named = note_removal_items_for_record(decision, &row)?;
     require_within_units(&executor, &row)?;
     freeze::refuse_frozen(&*decision.rows)?;
-    if !decision.rules.protects_whole_recordings() {
-        bytes::refuse_during_backfill(&*decision.rows)?;
-    }
     ties::link_all_recording_members(decision, &named)?;
     let (RemovalState::Signed, Some(signed)) = (&row.state, row.signed.clone()) else {
         return Err(missing_steps_refusal(&row, msg!("hint-removal-must-be-signed")).into());
@@ -373,20 +366,16 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     erasure::write_removal_erase_order(decision.rows, seq, row.id, list)?;
     let gone: Vec<_> = going.into_iter().map(|(id, _)| id).collect();
     facts.extend(disposal::staying::staying_items_facts(decision, &gone)?);
-    awaited.add_scope_facts(decision, &execution, &mut facts);
+    awaited.add_scope_facts(&execution, &mut facts);
     decision.append_record(Act::SecretExecute, Rule::B10, gone.clone(), facts);
-    if decision.rules.protects_rest_of_removed_recording() {
-        gone.into_iter().try_for_each(|id| crate::keeping::gone::attach_removed_to_activity(decision, id))?;
-    }
+    gone.into_iter().try_for_each(|id| crate::keeping::gone::attach_removed_to_activity(decision, id))?;
     Ok(row)
 }
 
 /// Refuses an item that is no secret any more, or whose secret would stay behind in an item that is not `named`.
 fn check_still_removable(decision: &Decision<'_>, named: &[ItemId], id: ItemId) -> Result<ItemRow, Stop> {
     refuse_unless_secret(&*decision.rows, id)?;
-    if decision.rules.tracks_item_status_and_holder_copies() {
-        refuse_omitted_derived_items(&*decision.rows, named, id)?;
-    }
+    refuse_omitted_derived_items(&*decision.rows, named, id)?;
     read_sealed(&*decision.rows, id)
 }
 

@@ -96,9 +96,6 @@ pub fn related_items_that_stay(rows: &dyn Rows, going: &[ItemId]) -> Result<(Vec
 
 /// What the record of an execution says of the recordings' members that stay, so that a certificate proves it too.
 pub(super) fn staying_items_facts(decision: &Decision<'_>, gone: &[ItemId]) -> Result<Facts, RowError> {
-    if !decision.rules.protects_whole_recordings() {
-        return Ok(Facts::new());
-    }
     let list = List::from_recordings(&*decision.rows, gone)?;
     let line = |one: &StayingItem| {
         (format!("stays.{}", one.item), one.why.as_ref().map_or("not-proposed", |why| why.reason.name()).to_owned())

@@ -14,10 +14,10 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{record::Facts, rules::Rules, step::Stop},
+    base::{record::Facts, step::Stop},
     field::{
         activity::row::{ActivityRow, ItemTimesRow, Moment},
-        device::{self, row::DeviceLocation},
+        device,
         gaps::RecordedSpan,
     },
     item::{Description, ItemRow, read_sealed, refuse_quarantined, trace},
@@ -50,7 +50,7 @@ pub fn find_own_activity_of_item(
     item: &ItemRow,
 ) -> Result<Option<ActivityId>, RowError> {
     let has_recorded = item_times(rows, id)?.user.as_ref() == Some(who) && !is_item_disowned_by(item, who);
-    if has_recorded && Rules::read(rows)?.lets_camera_holders_view_visits() {
+    if has_recorded {
         for number in current_activities(rows, id, item)? {
             let Some(row) = ACTIVITIES.read(rows, &number)? else { continue };
             // A system's word counts once a person has attached the recording.
@@ -263,20 +263,10 @@ pub(crate) fn clock_offset_and_officer_at_seal(
     if about.is_from_old_store() {
         return Ok(ItemTimesRow::default());
     }
-    if Rules::read(rows)?.knows_media_facts() {
-        let clock = device::history::clock_offset_for_recording(rows, &about.device, about.recorded_start)?;
-        let times = ItemTimesRow { clock, ..ItemTimesRow::default() };
-        let user = device::history::holder_at(rows, &about.device, times.corrected_time(about.recorded_start))?;
-        return Ok(ItemTimesRow { user, ..times });
-    }
-    let device = device::read_custody_row(rows, &about.device)?;
-    let user = match device.place {
-        DeviceLocation::Person(holder) => Some(holder),
-        DeviceLocation::Store | DeviceLocation::Repair(_) | DeviceLocation::Lost(_) | DeviceLocation::Sealed(..) => {
-            device.owing.into_iter().next_back()
-        }
-    };
-    Ok(ItemTimesRow { clock: device.clock, user, ..ItemTimesRow::default() })
+    let clock = device::history::clock_offset_for_recording(rows, &about.device, about.recorded_start)?;
+    let times = ItemTimesRow { clock, ..ItemTimesRow::default() };
+    let user = device::history::holder_at(rows, &about.device, times.corrected_time(about.recorded_start))?;
+    Ok(ItemTimesRow { user, ..times })
 }
 
 pub(super) fn check_below_limit(present: usize, most: usize, what: Message) -> Result<(), Refusal> {

@@ -67,7 +67,7 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenActivity) -> Resul
             msg!("hint-correct-existing-activity")
         );
     }
-    names::claim_name(decision.rows, decision.rules, &command.activity)?;
+    names::claim_name(decision.rows, &command.activity)?;
     let seq = decision.next_seq();
     let row = ActivityRow {
         id: command.activity.clone(),
@@ -258,9 +258,7 @@ pub(crate) fn attach_or_detach_item(decision: &mut Decision<'_>, command: &Attac
             facts.insert(Fact::State, "attached".into());
             // Everything that keeps the activity keeps this item from now on, also if it is taken out again.
             ACTIVITIES_BY_ITEM.write(decision.rows, &(command.item, row.id.clone()), &row.id);
-            if decision.rules.moves_item_questions_to_activity() {
-                long_term::move_questions_to_activity(decision.rows, command.item, &row.id)?;
-            }
+            long_term::move_questions_to_activity(decision.rows, command.item, &row.id)?;
             let by = Some(who.id);
             let at = decision.wall;
             ActivityAttachmentRow { phase: command.phase, angle: command.angle.clone(), by, at, seq, detached: None }

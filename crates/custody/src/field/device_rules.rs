@@ -271,7 +271,7 @@ pub(crate) fn restore_to_store(decision: &mut Decision<'_>, command: &RestoreDev
     let (device, mut row) = read_if_in_callers_unit(decision, &custodian, &command.device)?;
     let rule = in_force::unit_citation_for_topic(decision.rows, &device.unit, Topic::DeviceFault)?;
     require_text(msg!("the-device-note"), &command.note, &rule)?;
-    if history::is_sealed_under_current_rules(&*decision.rows, &command.device, &row.place)? {
+    if history::is_under_seal(&*decision.rows, &command.device, &row.place)? {
         // Only the secrecy office decides whether it holds a secret.
         if !custodian.roles.contains(&Role::Secrecy) {
             let message = msg!("device-unseal-needs-secrecy-office", device = command.device);
@@ -344,10 +344,8 @@ pub(crate) fn record_device_sealed(decision: &mut Decision<'_>, command: &SealDe
     let to = DeviceLocation::Sealed(holder, command.envelope.clone());
     move_to_location(decision, &command.device, &mut row, (Some(who.id), what), to, findings);
     write_custody_row(decision.rows, &command.device, &row);
-    if decision.rules.tracks_item_status_and_holder_copies() {
-        let count = SEALINGS.read(&*decision.rows, &command.device)?.unwrap_or(0);
-        SEALINGS.write(decision.rows, &command.device, &(count + 1));
-    }
+    let count = SEALINGS.read(&*decision.rows, &command.device)?.unwrap_or(0);
+    SEALINGS.write(decision.rows, &command.device, &(count + 1));
     Ok(decision.append_record(Act::SecretSealDevice, Rule::B10, Vec::new(), facts))
 }
 
@@ -575,10 +573,7 @@ pub(crate) fn set_device_numbers(decision: &mut Decision<'_>, command: &NumberDe
     let numbers = command.numbers.iter().map(normalise_number).collect::<Result<Vec<_>, _>>()?;
     for number in numbers::device_numbers(&*decision.rows, id)? {
         // Its footage would come in unrestricted under that number.
-        if !numbers.contains(&number)
-            && decision.rules.applies_camera_seal_to_later_footage()
-            && history::is_sealed_under_current_rules(&*decision.rows, id, &row.place)?
-        {
+        if !numbers.contains(&number) && history::is_under_seal(&*decision.rows, id, &row.place)? {
             let message = msg!("sealed-device-keeps-number", device = id, number);
             refuse!(WrongState, Rule::B10, message, msg!("hint-sealed-device-keeps-number"));
         }

@@ -351,9 +351,7 @@ fn check_voice_note(
 fn has_recording_resumed(decision: &Decision<'_>, activity: &ActivityRow, at: UnixMillis) -> Result<bool, Stop> {
     let recordings = activity::read_attached_items(&*decision.rows, activity)?;
     let begins_after = |recording: &RecordedSpan| recording.start.plus_ms(GAP_TOLERANCE_MS) >= at;
-    Ok(if decision.rules.knows_media_facts() { recordings.timed } else { recordings.recordings }
-        .iter()
-        .any(begins_after))
+    Ok(recordings.timed.iter().any(begins_after))
 }
 
 fn interruption_facts(command: &RecordInterruption, activity: &ActivityRow) -> Facts {

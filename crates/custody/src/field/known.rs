@@ -10,7 +10,6 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::rules::Rules,
     field::{
         activity::{
             self, ACTIVITIES,
@@ -52,15 +51,10 @@ pub fn known_labels(
     {
         known.extend([("officer", claimed.clone()), ("user_identity", claimed.clone())]);
     }
-    let activities = if Rules::read(rows)?.knows_media_facts() {
-        if about.is_video_or_audio() && about.length_ms().is_none() {
-            known.insert("rec_end", UNKNOWN.to_owned());
-        }
-        shared::current_activities(rows, id, item)?
-    } else {
-        shared::all_activities_of_item(rows, id, item)?.into_iter().collect()
-    };
-    for activity in activities {
+    if about.is_video_or_audio() && about.length_ms().is_none() {
+        known.insert("rec_end", UNKNOWN.to_owned());
+    }
+    for activity in shared::current_activities(rows, id, item)? {
         let Some(row) = ACTIVITIES.read(rows, &activity)? else { continue };
         let each = |part: fn(&Officer) -> String| row.officers.iter().map(part).collect::<Vec<_>>().join("、");
         let officers = each(|officer| format!("{} {}", officer.name, officer.certificate));

@@ -51,7 +51,7 @@ pub(crate) fn set_activity_trigger(decision: &mut Decision<'_>, command: &Trigge
     let trigger = TriggerRow { code, basis, by: who.id, seq: decision.next_seq(), corrected: None };
     let mut facts = activity::activity_facts(&row.id, &row.unit);
     facts.extend(keeping::trigger_facts(&trigger));
-    shared::set_trigger(decision.rows, [row.id.clone()].into(), &trigger)?;
+    shared::set_trigger(decision.rows, &[row.id.clone()].into(), &trigger)?;
     Ok(decision.append_record(Act::ActivityTrigger, &rule, Vec::new(), facts))
 }
 

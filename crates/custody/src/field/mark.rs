@@ -9,7 +9,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{rules::Rules, step::Stop},
+    base::step::Stop,
     field::notice_list,
     item::{Description, ItemRow},
     registers::decision::Decision,
@@ -21,11 +21,10 @@ pub(super) const OPEN_MARKS: Table<ItemId, RecordSeq> = Table::new(132, "open_ma
 pub const FINDING: &str = Finding::Marked.name();
 
 /// Whether a sender brings a mark. Stations know the marks of each model; the usual one counts whoever brings the file.
-pub(crate) fn is_marked_by_sender(said: &Description, rules: Rules) -> bool {
+pub(crate) fn is_marked_by_sender(said: &Description) -> bool {
     let stem = said.file_name.rsplit_once('.').map_or(said.file_name.as_str(), |(stem, _)| stem);
     let is_named_so = stem.to_ascii_uppercase().ends_with("_IMP") && !said.is_companion() && !said.device.is_desk();
-    said.sender_reported_findings().any(|finding| finding == Finding::Marked)
-        || (is_named_so && rules.reads_important_mark_from_name())
+    said.sender_reported_findings().any(|finding| finding == Finding::Marked) || is_named_so
 }
 
 /// Whether a sender has brought a mark for this item before.

@@ -85,7 +85,7 @@ pub struct MatterRow {
     /// The record that opened its case. The case's number can change, and go to another case.
     #[n(5)]
     pub case_opened: Option<RecordSeq>,
-    /// The registered people that its officers are or may be. Before rules version 6, their names said that.
+    /// The registered people that its officers are or may be. A row of rules version 5 has none, and its names say who.
     #[n(6)]
     pub people: Option<Vec<(PrincipalId, OfficerMatch)>>,
 }

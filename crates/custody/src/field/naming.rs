@@ -16,7 +16,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{clock, rules::Rules, step::Stop},
+    base::{clock, step::Stop},
     field::{activity, deadline, known},
     item::ItemRow,
     keeping::{case, correction},
@@ -107,7 +107,7 @@ pub(crate) fn assign_name_number(
         freeze_name_number(rows, id)?;
         row.count += 1;
         NAME_NUMBERS.write(rows, &id, &NameNumber { name, number: row.count });
-        if Rules::read(&*rows)?.numbers_items_by_recording_time() && row.movable.len() < MOVABLE_MAX {
+        if row.movable.len() < MOVABLE_MAX {
             row.movable.push(place);
         }
     }

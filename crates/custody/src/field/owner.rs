@@ -17,7 +17,6 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::rules::Rules,
     field::{
         activity,
         device::{DEVICE_ENTRIES, row::DeviceEvent, units::Camera},
@@ -62,9 +61,7 @@ pub(crate) fn unit_of_new_original(
         return Ok(Some(today));
     }
     // A log often has no time of its own, and its sender need not say that it is a companion.
-    if Rules::read(rows)?.files_unannounced_companions_with_film()
-        && let Some(film) = ties::find_last_film_of_new_original(rows, about, now)?
-    {
+    if let Some(film) = ties::find_last_film_of_new_original(rows, about, now)? {
         return Ok(Some(film.description.unit));
     }
     unit_at_time(

@@ -11,7 +11,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{rules::Rules, step::Stop},
+    base::step::Stop,
     field::{
         activity::{
             self,
@@ -133,8 +133,7 @@ pub fn build_report(
     // Where the times of a recording are lost, nobody can say that there was a gap, or that a document differs.
     let is_untimed = items.iter().any(|item| item.counts && item.gone == Some(GoneItemTrace::Untimed));
     let mut gaps = if is_untimed { Vec::new() } else { find_activity_gaps(activity, &timed, &interruptions) };
-    let possible =
-        if Rules::read(rows)?.supports_uncertain_gaps() { spans_of_uncertain_films(&items) } else { Vec::new() };
+    let possible = spans_of_uncertain_films(&items);
     gaps.iter_mut().for_each(|gap| gap.is_unknown = gaps::may_recordings_cover_gaps([&*gap], &possible));
     let preservation = preservation_status(activity, &recordings, &gaps, &exemptions, attached.whole);
     let ingest = overall_timeliness(ingest_due.as_ref(), &items, is_absence_explained(activity, &exemptions), now);
@@ -242,11 +241,9 @@ fn item_report(
 /// A recording that is sent again with a forgotten label has been here since it first came.
 fn first_sealed_at(rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<UnixMillis, RowError> {
     let mut first = item.sealed_at;
-    if Rules::read(rows)?.meets_deadline_by_first_seal() {
-        for twin in bytes::items_with_blake3(rows, item.original.blake3)? {
-            if let Some(other) = trace::read_item_or_trace(rows, twin)?.filter(|other| item.is_repeat_of(&other.item)) {
-                first = first.min(other.item.sealed_at);
-            }
+    for twin in bytes::items_with_blake3(rows, item.original.blake3)? {
+        if let Some(other) = trace::read_item_or_trace(rows, twin)?.filter(|other| item.is_repeat_of(&other.item)) {
+            first = first.min(other.item.sealed_at);
         }
     }
     Ok(first)

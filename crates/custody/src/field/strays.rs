@@ -11,7 +11,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        rules::Rules,
         step::Stop,
         subtable::{Number, Subtable},
     },
@@ -21,13 +20,13 @@ use crate::{
         envelope, ties,
     },
     item::{
-        Description, ITEMS, ItemRow, bytes, companion, index, read_sealed,
+        ITEMS, ItemRow, bytes, index, read_sealed,
         recording::{self, RECORDINGS},
     },
     registers::{decision::Decision, equipment::DEVICES},
 };
 
-/// Items of unregistered devices, by the number as it would be registered. From rules version 7 on, also those that are gone.
+/// Items of unregistered devices, also those that are gone, by the number as it would be registered.
 const STRAYS: Table<(DeviceId, ItemId), ItemId> = Table::new(198, "items_by_unknown_number");
 /// Registered numbers that have such items, each with the last of them that is done.
 const TO_REFILE: Table<DeviceId, (DeviceId, Option<ItemId>)> = Table::new(199, "numbers_to_refile");
@@ -66,13 +65,6 @@ pub(crate) fn index_if_camera_unregistered(rows: &mut dyn Rows, id: ItemId, item
     Ok(())
 }
 
-pub(crate) fn remove_item_from_index(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
-    for number in possible_camera_numbers(rows, device_at_seal(item))? {
-        STRAYS.remove(rows, &(number, id));
-    }
-    Ok(())
-}
-
 /// The item follows its number no more. Else one custodian could undo what two people have decided.
 pub(crate) fn stop_auto_refiling_item(rows: &mut dyn Rows, id: ItemId) {
     SETTLED.write(rows, id, &());
@@ -80,9 +72,7 @@ pub(crate) fn stop_auto_refiling_item(rows: &mut dyn Rows, id: ItemId) {
 
 /// Files what has come under these numbers so far.
 pub(crate) fn start_refiling_numbers(decision: &mut Decision<'_>, numbers: &[DeviceId]) -> Result<(), Stop> {
-    if decision.rules.files_footage_by_camera_number() {
-        numbers.iter().for_each(|number| TO_REFILE.write(decision.rows, number, &(number.clone(), None)));
-    }
+    numbers.iter().for_each(|number| TO_REFILE.write(decision.rows, number, &(number.clone(), None)));
     refile_next_page(decision)
 }
 
@@ -129,34 +119,21 @@ fn refile_items_under_camera(
             continue;
         }
         set_item_camera(rows, (*id, &mut item), device)?;
-        let times =
-            activity::item_times(rows, *id)?.with_shown_values_added_to_history(decision.rules, &item.description);
+        let times = activity::item_times(rows, *id)?.with_shown_values_added_to_history(&item.description);
         let user = history::holder_at(rows, device, times.corrected_time(item.description.recorded_start))?;
         let user = if item.description.is_from_old_store() { None } else { user };
         ITEM_TIMES.write(rows, id, &ItemTimesRow { user, ..times });
-        if decision.rules.protects_whole_recordings() && !decision.rules.ties_companions_by_every_name() {
-            companion::earlier::index_and_tie_to_film(
-                rows,
-                *id,
-                &Description { device: device.clone(), ..item.description_as_sealed() },
-                None,
-            )?;
-        }
         refiled.push(*id);
     }
     if !refiled.is_empty() {
         let facts = facts!(Before = number, Device = device);
         decision.append_record(Act::ItemRefile, Rule::C1, refiled.clone(), facts);
     }
-    if decision.rules.applies_camera_seal_to_later_footage() {
-        for id in refiled {
-            let item = read_sealed(&*decision.rows, id)?;
-            envelope::restrict_if_camera_sealed(decision, (id, &item), device)?;
-        }
+    for id in refiled {
+        let item = read_sealed(&*decision.rows, id)?;
+        envelope::restrict_if_camera_sealed(decision, (id, &item), device)?;
     }
-    if decision.rules.ties_companions_by_every_name() {
-        gone.into_iter().try_for_each(|id| ties::index_and_link_gone_item(decision, id, Some(device)))?;
-    }
+    gone.into_iter().try_for_each(|id| ties::index_and_link_gone_item(decision, id, Some(device)))?;
     Ok(())
 }
 
@@ -191,13 +168,11 @@ fn device_at_seal(item: &ItemRow) -> &DeviceId {
 /// The numbers that a name may stand for, the likeliest first; none for a registered device and for a desk. A station puts
 /// `usb-` before a serial number. In another case or width, that may be the prefix or a part of the number.
 fn possible_camera_numbers(rows: &dyn Rows, said: &DeviceId) -> Result<Vec<DeviceId>, RowError> {
-    let rules = Rules::read(rows)?;
-    if said.is_desk() || !rules.files_footage_by_camera_number() || DEVICES.read(rows, said)?.is_some() {
+    if said.is_desk() || DEVICES.read(rows, said)?.is_some() {
         return Ok(Vec::new());
     }
     let typed = said.as_str().strip_prefix("usb-").unwrap_or(said.as_str());
-    let narrow = |letter| if rules.reads_full_width_numbers() { text::to_half_width(letter) } else { letter };
-    let number = typed.chars().map(narrow).collect::<String>().to_ascii_uppercase();
-    let serial = if rules.reads_serial_prefix_in_any_spelling() { number.strip_prefix("USB-") } else { None };
+    let number = typed.chars().map(text::to_half_width).collect::<String>().to_ascii_uppercase();
+    let serial = number.strip_prefix("USB-");
     Ok([number.as_str()].into_iter().chain(serial).filter_map(|number| number.parse().ok()).collect())
 }

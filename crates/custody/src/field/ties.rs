@@ -128,9 +128,6 @@ pub(crate) fn link_more_recording_members(
 
 /// Has the recordings of these items [`link_more_recording_members`] until they are whole.
 pub(crate) fn link_all_recording_members(decision: &mut Decision<'_>, items: &[ItemId]) -> Result<(), RowError> {
-    if !decision.rules.protects_whole_recordings() {
-        return Ok(());
-    }
     for id in items {
         let mut recording = Recording::load(&*decision.rows, *id)?;
         while let Some(grown) = link_more_recording_members(decision.rows, *id, &recording)? {

@@ -9,7 +9,6 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::rules::Rules,
     field::{
         activity,
         device::{
@@ -42,11 +41,7 @@ pub(crate) fn detect_impossible_time(
     let is_from_elsewhere = about
         .sender_reported_findings()
         .any(|found| [Finding::ViaFolder, Finding::FoundDeleted, Finding::TakenOver].contains(&found));
-    if !Rules::read(rows)?.detects_undated_recordings()
-        || about.is_companion()
-        || about.is_paper_document()
-        || is_from_elsewhere
-    {
+    if about.is_companion() || about.is_paper_document() || is_from_elsewhere {
         return Ok(None);
     }
     let camera = device::read_custody_row(rows, &about.device)?;

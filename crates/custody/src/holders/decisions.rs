@@ -9,7 +9,6 @@ use strongroom_types::{
 use crate::{
     base::{
         check::{check_reason, join_names},
-        rules::Rules,
         scan,
         step::Stop,
     },
@@ -178,9 +177,7 @@ fn refuse_erasing_held_copy(rows: &dyn Rows, holder: &HolderRow, copy: &CopyRow,
     freeze::refuse_frozen(rows)?;
     let camera = copy.said.device.as_ref().map(|said| strays::resolve_device(rows, said)).transpose()?;
     let mut units = past_and_present_camera_units(rows, copy)?;
-    if Rules::read(rows)?.attributes_by_device_register() {
-        units.extend(holder.unit.clone());
-    }
+    units.extend(holder.unit.clone());
     let mut owners = Vec::new();
     for owner in &units {
         owners.push(owner.clone());

@@ -49,9 +49,6 @@ pub fn holder_states_for_order(rows: &dyn Rows, order: RecordSeq) -> Result<Vec<
 pub(crate) fn holder_facts(decision: &Decision<'_>, order: RecordSeq, units: &[UnitId]) -> Result<Facts, Stop> {
     let rows = &*decision.rows;
     let mut told = BTreeMap::<Fact, Vec<String>>::new();
-    if !decision.rules.tracks_item_status_and_holder_copies() {
-        return Ok(BTreeMap::new());
-    }
     for (holder, state) in holder_states_for_order(rows, order)? {
         let (fact, text) = match state {
             PartState::Erased => (Fact::HoldersErased, holder.id.to_string()),

@@ -6,7 +6,7 @@ use strongroom_profile::{act::Act, inbox::Kind};
 use strongroom_types::{Role, Rule, SessionId, limits, msg, rows::Key, states::MandateState};
 
 use crate::{
-    base::{rules::Rules, step::Stop},
+    base::step::Stop,
     command::Command,
     disposal::{
         ApproveDisposal, BatchState, DISPOSALS, ExecuteDisposal, SignDisposal,
@@ -227,7 +227,6 @@ pub(super) fn add_correction_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
             Entry { text: row.reason, roles: offices_yet_to_decide(Act::CorrectionApprove, first.role), ..entry };
         // It keeps the case's items until somebody withdraws it.
         if let Some(ending) = validity::why_decision_ended(desk.rows, Stage::Incomplete, [&first])?
-            && Rules::read(desk.rows)?.ends_all_decisions_by_validity()
             && correction::only_lengthens_retention(desk.rows, &row.mistake)?
         {
             desk.add_entry(Entry { concern: ending.message(), ..entry }, Act::CorrectionApprove);

@@ -113,7 +113,7 @@ pub(super) fn add_device_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
 pub(super) fn add_sealed_device_entries(desk: &mut Desk<'_>) -> Result<(), Stop> {
     desk.for_each_row(&DEVICE_CUSTODY, &(), |desk, key, row| {
         let Some(device) = desk::parse_name_key::<DeviceId>(key) else { return Ok(()) };
-        if !history::is_sealed_under_current_rules(desk.rows, &device, &row.place)? {
+        if !history::is_under_seal(desk.rows, &device, &row.place)? {
             return Ok(());
         }
         let entry = Entry { since: Some(row.since), ..Entry::new(Kind::OpenSealedDevice, &device) };

@@ -9,7 +9,6 @@ use strongroom_types::{
 use super::{Changes, Update};
 use crate::{
     base::{
-        rules::Rules,
         scan,
         subtable::{Number, Subtable},
     },
@@ -23,7 +22,7 @@ const UNITS_TO_REFILE: Subtable<UnitId, (UnitId, Option<ByteVec>)> =
 
 const CARDS_PER_TICK: usize = 200;
 
-pub(super) fn plan_refiling_for_ended_units(_: &dyn Rows, changes: &Changes, _: Rules) -> Result<Update, RowError> {
+pub(super) fn plan_refiling_for_ended_units(_: &dyn Rows, changes: &Changes) -> Result<Update, RowError> {
     let mut ended = Vec::new();
     for value in changes.iter().filter(|((table, _), _)| *table == UNITS.id).flat_map(|(_, value)| value) {
         let row = UNITS.decode(value)?;

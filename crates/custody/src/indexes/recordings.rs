@@ -15,7 +15,7 @@ use strongroom_types::{
 use super::{Changes, Update};
 use crate::{
     archive::copies,
-    base::{record::Fact, rules::Rules, step::Stop, subtable::SHARED},
+    base::{record::Fact, step::Stop, subtable::SHARED},
     field::{activity::ITEM_TIMES, ties},
     holders,
     inspection::draw::{TARGETS, TARGETS_BY_ITEM, row::TargetedInspectionRow},
@@ -70,13 +70,12 @@ struct Touched {
     changed: BTreeSet<ItemId>,
 }
 
-pub(super) fn plan_update(before: &dyn Rows, changes: &Changes, rules: Rules) -> Result<Update, RowError> {
+pub(super) fn plan_update(before: &dyn Rows, changes: &Changes) -> Result<Update, RowError> {
     let mut touched = Touched::default();
     for ((table, key), value) in changes {
         value.iter().try_for_each(|value| touched.add_changed_row(*table, key, value))?;
         // A seal has tied its new item already.
-        if rules.ties_companions_by_every_name()
-            && [ITEMS.id, ITEM_TIMES.id].contains(table)
+        if [ITEMS.id, ITEM_TIMES.id].contains(table)
             && let Some(item) = key.first_chunk()
             && before.read(ITEMS.id, key)?.is_some()
         {

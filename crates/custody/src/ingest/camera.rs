@@ -174,7 +174,7 @@ fn assign_item_to_camera(
         return Ok(());
     }
     strays::set_item_camera(rows, (id, &mut item), device)?;
-    let times = activity::item_times(rows, id)?.with_shown_values_added_to_history(decision.rules, &item.description);
+    let times = activity::item_times(rows, id)?.with_shown_values_added_to_history(&item.description);
     let ItemTimesRow { clock, user, .. } = activity::clock_offset_and_officer_at_seal(rows, &item.description)?;
     // A time that cannot be true does not tell who had the camera.
     let user = if times.undated_at.is_none() { user } else { None };

@@ -4,7 +4,7 @@ use strongroom_profile::{act::Act, derived::Method};
 use strongroom_types::{ItemId, Joint, Message, Refusal, Rule, limits, msg, rows::Rows};
 
 use crate::{
-    base::{check::check_required_field, rules::Rules, step::Stop},
+    base::{check::check_required_field, step::Stop},
     disposal::batches,
     item::{
         Description, ItemRow,
@@ -47,7 +47,7 @@ pub(super) fn check_maker_and_original(
     if is_as_recorded || description.unit != original.unit {
         return Err(Refusal::invalid(msg!("derivation-description-invalid")).into());
     }
-    if derivation.method == Method::Masked && Rules::read(rows)?.knows_chapters_and_tracks() {
+    if derivation.method == Method::Masked {
         refuse_multiple_tracks(description.facts.as_ref().map_or(&[], |facts| &facts.codecs))?;
     }
     if derived::items_derived_from(rows, from)?.len() >= limits::PAGE_ROWS_MAX {

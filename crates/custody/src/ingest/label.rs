@@ -47,13 +47,13 @@ pub struct LabelActivity {
 pub(crate) fn label_item(decision: &mut Decision<'_>, command: &LabelItem) -> Result<RecordSeq, Stop> {
     let principal = decision.authorize(Act::ItemLabel)?;
     check_label_name(&command.name)?;
-    check_role_for_reserved_label(decision, &principal, &command.name)?;
+    check_role_for_reserved_label(&principal, &command.name)?;
     check_text_length(Message::text(&command.name), &command.value)?;
     let item = read_sealed(decision.rows, command.item)?;
     check_rights_over_item(decision.rows, &principal, command.item, &item)?;
     refuse_quarantined(command.item, &item)?;
     let (_, row) = newest_profile(decision.rows, &item.retention.profile)?;
-    if decision.rules.lets_camera_holders_view_visits() && command.name == DISOWNED {
+    if command.name == DISOWNED {
         if *activity::item_times(decision.rows, command.item)?.user.as_ref().unwrap_or(&item.sent_by) != principal.id {
             return Err(Refusal::invalid(msg!("disown-by-holder-only")).into());
         }
@@ -71,9 +71,9 @@ pub(crate) fn label_item(decision: &mut Decision<'_>, command: &LabelItem) -> Re
 pub(crate) fn label_activity(decision: &mut Decision<'_>, command: &LabelActivity) -> Result<RecordSeq, Stop> {
     let principal = decision.authorize(Act::ItemLabel)?;
     check_label_name(&command.name)?;
-    check_role_for_reserved_label(decision, &principal, &command.name)?;
+    check_role_for_reserved_label(&principal, &command.name)?;
     check_text_length(Message::text(&command.name), &command.value)?;
-    if decision.rules.lets_camera_holders_view_visits() && command.name == DISOWNED {
+    if command.name == DISOWNED {
         return Err(Refusal::invalid(msg!("disown-by-holder-only")).into());
     }
     let activity = activity::read_if_in_callers_unit(decision, &principal, &command.activity)?;
@@ -101,17 +101,13 @@ pub(crate) fn label_activity(decision: &mut Decision<'_>, command: &LabelActivit
 }
 
 /// Forms print these labels as the verdict of a case review (R-003-5d), so whoever recorded must not write them.
-pub(super) fn check_role_for_reserved_label(
-    decision: &Decision<'_>,
-    by: &PrincipalRow,
-    name: &str,
-) -> Result<(), Refusal> {
-    if decision.rules.reserves_verdicts_for_legal() && name.starts_with(VERDICT) && !by.roles.contains(&Role::Legal) {
+pub(super) fn check_role_for_reserved_label(by: &PrincipalRow, name: &str) -> Result<(), Refusal> {
+    if name.starts_with(VERDICT) && !by.roles.contains(&Role::Legal) {
         return Err(role_refusal(by, msg!("to-enter-verdict"), &[Role::Legal], Cite::from_rule_id("R-003-5d")));
     }
     // This label ends the custodian's task to make the disc.
     let is_disc = name == strongroom_profile::words::DISC;
-    if decision.rules.reserves_verdicts_for_legal() && is_disc && !by.roles.contains(&Role::Custodian) {
+    if is_disc && !by.roles.contains(&Role::Custodian) {
         return Err(role_refusal(by, msg!("to-enter-disc"), &[Role::Custodian], Rule::C5));
     }
     Ok(())

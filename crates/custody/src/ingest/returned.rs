@@ -29,7 +29,7 @@ pub(super) fn refuse_returned_secret_and_record(
     (about, original): (&Description, &ReceivedOriginal),
     by: &PrincipalId,
 ) -> Result<Option<Refusal>, Stop> {
-    let removed = if are_bytes_enough_to_identify(decision, about, original) {
+    let removed = if bytes::are_enough_to_identify(original.size_bytes, about.is_companion()) {
         standing::find_removed_item_with_bytes(&*decision.rows, original.blake3)?
     } else {
         companions::find_matching_removed_item(decision, about, original)?
@@ -81,7 +81,7 @@ fn retention_start_by_bytes(
     (about, original): (&Description, &ReceivedOriginal),
     now: UnixMillis,
 ) -> Result<Option<UnixMillis>, Stop> {
-    if !are_bytes_enough_to_identify(decision, about, original) {
+    if !bytes::are_enough_to_identify(original.size_bytes, about.is_companion()) {
         return Ok(None);
     }
     let rows = &*decision.rows;
@@ -109,9 +109,6 @@ pub(super) fn companion_retention_start(
     original: &ReceivedOriginal,
 ) -> Result<Option<UnixMillis>, Stop> {
     let rows = &*decision.rows;
-    if !about.is_companion() || !decision.rules.protects_whole_recordings() {
-        return Ok(None);
-    }
     let films = match derived::film_named_by_companion(about) {
         Some(film) if companion::is_valid_film_for_companion(rows, about, film)? => vec![film],
         Some(_) | None => companion::find_namesake_films_or_companions(rows, about)?,
@@ -130,9 +127,4 @@ pub(super) fn companion_retention_start(
         }
     }
     Ok(start)
-}
-
-fn are_bytes_enough_to_identify(decision: &Decision<'_>, about: &Description, original: &ReceivedOriginal) -> bool {
-    decision.rules.tracks_item_status_and_holder_copies()
-        && bytes::are_enough_to_identify(original.size_bytes, about.is_companion())
 }

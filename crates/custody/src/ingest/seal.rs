@@ -1,7 +1,5 @@
 //! The seal: an item, its retention and its record in one entry.
 
-mod earlier;
-
 use std::{collections::BTreeMap, sync::Arc};
 
 use strongroom_profile::{Profile, act::Act};
@@ -51,9 +49,6 @@ pub(super) fn seal_item(
     original: ReceivedOriginal,
     station: &PrincipalRow,
 ) -> Result<(ItemId, RecordSeq, UnixMillis), Stop> {
-    if !decision.rules.ties_companions_by_every_name() {
-        return earlier::seal_item(decision, item, description, original, station);
-    }
     let clock = clock::read(decision.rows)?;
     let sealed_at = decision.wall;
     let (version, profile) = newest_profile_of_unit(decision.rows, &description)?;
@@ -97,7 +92,7 @@ pub(super) fn seal_item(
     // `link_to_named_film_or_drop_claim` may drop a link from the description, which the indexes and a suspicion still need.
     let said = description.clone();
     link_to_named_film_or_drop_claim(decision.rows, item, &mut description)?;
-    let is_marked = mark::is_marked_by_sender(&description, decision.rules);
+    let is_marked = mark::is_marked_by_sender(&description);
     let mut row = ItemRow {
         statements: Vec::new(),
         filed_before: Vec::new(),

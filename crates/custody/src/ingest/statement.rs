@@ -13,7 +13,6 @@ use crate::{
     base::{
         check::{check_required_field, refuse_future_time},
         record::{Fact, Facts},
-        rules::Rules,
         step::Stop,
     },
     field::{
@@ -23,8 +22,7 @@ use crate::{
     },
     ingest::{seal::render_media_facts, upload::check_description},
     item::{
-        DEVICE_TIME_MIN, Description, EarlierDescription, ITEMS, ItemRow, ReceivedOriginal, bytes, companion, index,
-        read_sealed,
+        DEVICE_TIME_MIN, Description, EarlierDescription, ITEMS, ItemRow, ReceivedOriginal, bytes, index, read_sealed,
         recording::{self, RECORDINGS},
     },
     keeping::{shared, transfer::check_rights_over_item},
@@ -92,7 +90,7 @@ pub(crate) fn correct_item_description(decision: &mut Decision<'_>, command: &Co
             clock,
             user,
             undated_at: None,
-            ..activity::item_times(decision.rows, id)?.with_shown_values_added_to_history(decision.rules, &before)
+            ..activity::item_times(decision.rows, id)?.with_shown_values_added_to_history(&before)
         };
         ITEM_TIMES.write(decision.rows, &id, &times);
         let (_, profile) = newest_profile(decision.rows, &item.retention.profile)?;
@@ -185,8 +183,7 @@ pub(super) fn find_same_recording(
     for id in bytes::items_with_blake3(rows, original.blake3)? {
         let Some(item) = ITEMS.read(rows, &id)?.filter(|item| item.original == *original) else { continue };
         let is_elsewhere = item.description.unit != said.unit || !item.refilings.is_empty();
-        let was_its_camera =
-            item.filed_before.contains(&said.device) && Rules::read(rows)?.matches_resent_item_by_old_camera();
+        let was_its_camera = item.filed_before.contains(&said.device);
         let is_same = was_its_camera || is_elsewhere && item.description.device == said.device;
         if is_same && upload_adds_nothing_new(rows, said, (id, &item))? {
             return Ok(Some(id));
@@ -220,7 +217,7 @@ pub(super) fn record_repeated_upload(
     by: &PrincipalId,
 ) -> Result<(), Stop> {
     let is_known = has_same_name_and_times(&item, said);
-    let brings_mark = mark::is_marked_by_sender(said, decision.rules) && !mark::is_item_marked(&item);
+    let brings_mark = mark::is_marked_by_sender(said) && !mark::is_item_marked(&item);
     if !is_known || brings_mark {
         let mut facts = facts!(..description_facts(said), FileName = said.file_name.as_str());
         if brings_mark {
@@ -231,11 +228,7 @@ pub(super) fn record_repeated_upload(
         item.statements.extend((!is_known).then(|| to_history_entry(said, by, seq)));
         ITEMS.write(decision.rows, &id, &item);
     }
-    if decision.rules.ties_companions_by_every_name() {
-        ties::link_companion_as_sender_says(decision.rows, (id, &item), said)?;
-    } else if decision.rules.protects_whole_recordings() {
-        companion::earlier::tie_reuploaded_companion(decision.rows, id, said)?;
-    }
+    ties::link_companion_as_sender_says(decision.rows, (id, &item), said)?;
     Ok(())
 }
 

@@ -127,9 +127,7 @@ pub(crate) fn commit_progress(decision: &mut Decision<'_>, command: &CommitProgr
         return Err(out_of_order_refusal(command, &row).into());
     }
     check_progress_step(command, &row)?;
-    if decision.rules.completes_descriptions_on_receipt()
-        && let Some(read) = command.completed.clone()
-    {
+    if let Some(read) = command.completed.clone() {
         row.description.fill_from_file(*read);
         check_description(&row.description)?;
     }
@@ -211,10 +209,10 @@ fn mark_upload_as_duplicate(
 ) -> Result<(ItemId, RecordSeq, UnixMillis), Stop> {
     let item = read_sealed(&*decision.rows, before)?;
     if row.repeats.is_none() {
-        if decision.rules.knows_media_facts() && row.recovers.is_none() {
+        if row.recovers.is_none() {
             statement::record_repeated_upload(decision, (before, item.clone()), &row.description, &row.opened_by)?;
         }
-        if decision.rules.tracks_losses() && ITEM_KEYS.read(&*decision.rows, &upload)?.is_some() {
+        if ITEM_KEYS.read(&*decision.rows, &upload)?.is_some() {
             COPIES.write(decision.rows, &before, &(before, upload));
         }
         remove_from_progress_index(decision.rows, upload, &row);
@@ -237,7 +235,7 @@ pub(crate) fn upload_and_seal_small_original(
     // A node sends a draft without its shards to have a refusal recorded. If the cause has just ended, the node stores
     // the file and tries again, and the ledger must not say that it was too large.
     let is_small = (1..=limits::SMALL_ORIGINAL_BYTES_MAX as u64).contains(&command.end.size_bytes);
-    if decision.rules.records_hold_limit_refusals() && is_small && command.step.chunk_count() == 0 {
+    if is_small && command.step.chunk_count() == 0 {
         refuse!(Overloaded, Rule::C1, msg!("upload-single-call-too-large"), strongroom_types::Message::none());
     }
     if command.end.size_bytes > limits::SMALL_ORIGINAL_BYTES_MAX as u64

@@ -76,7 +76,7 @@ pub const DRAWS_BY_ITEM: Table<(ItemId, DrawId), DrawId> = Table::new(30, "draws
 /// Targeted inspections, newest first: [`newest_first_key`] of the record's sequence.
 pub const TARGETS: Table<u64, TargetedInspectionRow> = Table::new(86, "inspection_targets");
 
-/// The same by their items, from rules version 6 on.
+/// The same by their items.
 pub(crate) const TARGETS_BY_ITEM: Subtable<(ItemId, RecordSeq), RecordSeq> =
     Subtable::new(Number::TargetsByItem, "targets_by_item");
 

@@ -8,7 +8,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        rules::Rules,
         step::Stop,
         subtable::{Number, Subtable},
     },
@@ -107,15 +106,14 @@ pub(crate) fn index_by_digests(rows: &mut dyn Rows, item: ItemId, original: &sup
 
 /// Whether the cluster cannot tell yet all that keeps an item, or where its copies are.
 pub(crate) fn is_any_backfill_pending(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
-    let rules = Rules::read(rows)?;
-    Ok((rules.tracks_item_status_and_holder_copies() && CAUGHT_UP.read(rows, &())? != Some(BackfillPosition::All))
-        || (rules.protects_whole_recordings() && FILLED.read(rows, ())? != Some(Filled::All))
+    Ok(CAUGHT_UP.read(rows, &())? != Some(BackfillPosition::All)
+        || FILLED.read(rows, ())? != Some(Filled::All)
         || is_tie_backfill_pending(rows)?)
 }
 
 /// Whether items from before rules version 7 may still lack a tie.
 pub(crate) fn is_tie_backfill_pending(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
-    Ok(Rules::read(rows)?.ties_companions_by_every_name() && TIES_FILED.read(rows, ())? != Some(IndexCoverage::All))
+    Ok(TIES_FILED.read(rows, ())? != Some(IndexCoverage::All))
 }
 
 /// Refuses an erasure meanwhile.

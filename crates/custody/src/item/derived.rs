@@ -11,7 +11,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        rules::Rules,
         scan,
         subtable::{Number, Subtable},
     },
@@ -24,7 +23,7 @@ use crate::{
 /// The items derived from each original, as long as it is kept.
 pub const DERIVED_ITEMS: Table<(ItemId, ItemId), ItemId> = Table::new(35, "derived_items");
 
-/// The logs and previews of each recording, from rules version 5 on. From version 6 on, also all its parts that are gone.
+/// The logs and previews of each recording, and all its parts that are gone.
 pub(crate) const COMPANIONS: Table<(ItemId, ItemId), ItemId> = Table::new(216, "companions");
 
 /// The film or original of a part whose description does not name it: it was tied after its seal, or is gone.
@@ -64,15 +63,8 @@ pub(crate) fn derived_items_and_companions(
 }
 
 /// The item whose restriction and class this one has.
-pub(crate) fn protection_source_item(
-    rows: &(impl Rows + ?Sized),
-    about: &Description,
-) -> Result<Option<ItemId>, RowError> {
-    Ok(match (&about.derived, film_named_by_companion(about)) {
-        (Some(derived), _) => Some(derived.from),
-        (None, Some(recording)) => Rules::read(rows)?.tracks_item_status_and_holder_copies().then_some(recording),
-        (None, None) => None,
-    })
+pub(crate) fn protection_source_item(about: &Description) -> Option<ItemId> {
+    about.derived.as_ref().map(|derived| derived.from).or_else(|| film_named_by_companion(about))
 }
 
 /// The recording that a companion belongs to.
@@ -97,7 +89,7 @@ pub(crate) fn films_or_original_of(
 ) -> Result<Vec<ItemId>, RowError> {
     let about = &counted.item.description;
     let tied = if may_be_tied_companion(counted) { WHOLES.values_under_prefix(rows, &id)? } else { Vec::new() };
-    Ok(protection_source_item(rows, about)?.into_iter().chain(tied).collect())
+    Ok(protection_source_item(about).into_iter().chain(tied).collect())
 }
 
 /// Those of a part's [`films_or_original_of`] that it most likely belongs to: the one that its sender named, or else the nearest in
@@ -112,7 +104,7 @@ pub(crate) fn likeliest_films_or_original(
     for whole in films_or_original_of(rows, id, counted)? {
         starts.extend(trace::read_item_or_trace(rows, whole)?.map(|it| (whole, it.item.description.recorded_start)));
     }
-    let named = protection_source_item(rows, about)?;
+    let named = protection_source_item(about);
     let best =
         starts.iter().min_by_key(|(whole, start)| (Some(*whole) != named, start.0.abs_diff(about.recorded_start.0)));
     let best = best.map(|(_, start)| *start);

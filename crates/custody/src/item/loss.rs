@@ -10,10 +10,7 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
-use crate::{
-    base::{rules::Rules, step::RoleStepRow},
-    item::{ITEMS, ItemRow},
-};
+use crate::{base::step::RoleStepRow, item::ITEMS};
 
 /// Sealed items with chunks that cannot be read.
 pub const LOSSES: Table<ItemId, LossRow> = Table::new(111, "losses");
@@ -111,15 +108,10 @@ pub fn is_chunk_lost(rows: &(impl Rows + ?Sized), item: ItemId, chunk: ChunkInde
     Ok(LOSSES.read(rows, &item)?.is_some_and(|row| row.chunks.contains(chunk)))
 }
 
-/// Whether an item's bytes are missing because it was erased before a restore. That is no loss of evidence.
-pub fn is_explained_by_erasure(rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<bool, RowError> {
-    Ok(item.was_erased_before_restore() && Rules::read(rows)?.asks_disks_of_erasures_after_restore())
-}
-
-/// An item's loss as people are told of it: none for an [erasure](is_explained_by_erasure).
+/// An item's loss as people are told of it. Bytes that were erased before a restore are no loss of evidence.
 pub fn loss_unless_explained_by_erasure(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<LossRow>, RowError> {
     let Some(row) = LOSSES.read(rows, &id)? else { return Ok(None) };
-    let is_erased = ITEMS.read(rows, &id)?.map_or(Ok(false), |item| is_explained_by_erasure(rows, &item))?;
+    let is_erased = ITEMS.read(rows, &id)?.is_some_and(|item| item.was_erased_before_restore());
     Ok((!is_erased).then_some(row))
 }
 

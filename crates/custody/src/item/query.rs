@@ -6,11 +6,10 @@ use strongroom_profile::words::{self, check_label_name};
 use strongroom_types::{
     ActivityId, DeviceId, Message, Refusal, Rule, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows},
-    text,
 };
 
 use crate::{
-    base::{check::check_text_length, names, rules::Rules, step::Stop},
+    base::{check::check_text_length, names, step::Stop},
     item::{
         ItemRow, LabelValue, index,
         words::{Field, parse_search_words},
@@ -53,35 +52,13 @@ pub struct HoldQuery {
 impl HoldQuery {
     /// Whether it covers an item, by the activity that it was sent with.
     pub fn covers_item(&self, rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<bool, RowError> {
-        self.matches_item_using_comparator(rows, item, item.description.activity.iter(), str::eq)
-    }
-
-    /// Whether it covers an item of these activities before rules version 6. Where clocks disagree about when it was recorded, or a name or a label
-    /// is spelled in another way, it does.
-    pub(crate) fn covers_under_earlier_rules<'a>(
-        &self,
-        rows: &(impl Rows + ?Sized),
-        item: &ItemRow,
-        activities: impl IntoIterator<Item = &'a ActivityId> + Copy,
-    ) -> Result<bool, RowError> {
-        let by = |same: Same| self.matches_item_using_comparator(rows, item, activities.into_iter(), same);
-        Ok(by(text::are_lookalikes)? && (by(str::eq)? || Rules::read(rows)?.normalises_names()))
-    }
-
-    fn matches_item_using_comparator<'a>(
-        &self,
-        rows: &(impl Rows + ?Sized),
-        item: &ItemRow,
-        activities: impl Iterator<Item = &'a ActivityId>,
-        same: Same,
-    ) -> Result<bool, RowError> {
         let covers = self.unit.as_ref().is_none_or(|unit| item.description.unit == *unit)
-            && self.fits_device_and_time(item, widest_time_span(item, []), activities, same);
+            && self.fits_device_and_time(item, widest_time_span(item, []), &item.description.activity, str::eq);
         if !covers {
             return Ok(false);
         }
         for (name, text) in &self.labels {
-            if !was_ever_labelled(rows, item, (name, text), same)? {
+            if !was_ever_labelled(rows, item, (name, text), str::eq)? {
                 return Ok(false);
             }
         }

@@ -16,7 +16,6 @@ use crate::{
     base::{
         check::check_reason,
         record::{Fact, Value},
-        rules::Rules,
         step::Stop,
     },
     item::{
@@ -278,8 +277,7 @@ pub(crate) fn store_cluster_free_bytes(decision: &mut Decision<'_>, command: &No
     decision.require_calling_node()?;
     let defaults = DEFAULTS.read(&*decision.rows, &())?.unwrap_or_default();
     let half = DAILY_BYTES_LEAST.max(command.free_bytes / 2);
-    let tight_daily_bytes =
-        (decision.rules.checks_upload_size_against_quota() && half < DAILY_BYTES_MIN).then_some(half);
+    let tight_daily_bytes = (half < DAILY_BYTES_MIN).then_some(half);
     DEFAULTS.write(
         decision.rows,
         &(),
@@ -294,9 +292,6 @@ pub(crate) fn add_to_daily_bytes(
     (sender, about): (&PrincipalId, &Description),
     bytes: u64,
 ) -> Result<(), RowError> {
-    if !decision.rules.knows_quotas() {
-        return Ok(());
-    }
     let day = beijing_day_number(decision.wall);
     // A takeover must not use up the day of its unit's stations.
     let whose = quota_holders(sender, about).into_iter().take(if about.is_from_old_store() { 1 } else { 2 });
@@ -316,9 +311,6 @@ pub(crate) fn subtract_from_stored_bytes(rows: &mut dyn Rows, id: ItemId, item: 
 
 /// Counts the next page of the items that were sealed under earlier rules. Every tick does.
 pub(crate) fn backfill_next_page(rows: &mut dyn Rows) -> Result<(), RowError> {
-    if !Rules::read(rows)?.knows_quotas() {
-        return Ok(());
-    }
     index::take_next_backfill_page(rows, &COUNTED, &())?
         .iter()
         .try_for_each(|(_, item)| adjust_stored_bytes(rows, item, u64::saturating_add))

@@ -15,7 +15,8 @@ pub use members::{Member, MemberRelation, Recording};
 const RECORDING_DOMAIN: &[u8] = b"strongroom recording 1\n";
 const CONTENT_DOMAIN: &[u8] = b"strongroom content 1\n";
 
-/// Sealed items by what makes their recordings known again: [`content_and_description_digest`], and from rules version 3 on [`content_and_device_digest`].
+/// Sealed items by what makes their recordings known again: [`content_and_description_digest`] and
+/// [`content_and_device_digest`]. Items from before rules version 3 have only the first.
 pub const RECORDINGS: Table<RecordingDigest, ItemId> = Table::new(59, "recordings");
 
 /// The digest of a device's bytes, whatever was said of them. Empty files, papers and derived items have none.

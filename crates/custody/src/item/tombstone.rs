@@ -17,7 +17,7 @@ pub use strongroom_record::permit::PermitKind;
 /// Tombstones of items and uploads that are gone.
 pub const TOMBSTONES: Table<ItemId, Tombstone> = Table::new(62, "tombstones");
 
-/// The activity that an item which is gone was sent with, from rules version 5 on. A hold that names the item covers it.
+/// The activity that an item which is gone was sent with. Absent for what went before rules version 5. A hold that names the item covers it.
 pub(crate) const SENT_WITH: Table<ItemId, ActivityId> = Table::new(218, "gone_sent_with");
 
 /// Items and uploads that are gone and whose manifests are not swept yet.

@@ -11,7 +11,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{cluster::newest_first_key, rules::Rules},
+    base::cluster::newest_first_key,
     item::{
         Description, ITEMS, ItemRow, RETURNED, Refiling,
         tombstone::{self, Tombstone},
@@ -81,9 +81,6 @@ pub(crate) struct Going {
 pub fn read_item_or_trace(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<ItemForReports>, RowError> {
     if let Some(item) = ITEMS.read(rows, &id)? {
         return Ok(Some(ItemForReports { item, gone: None }));
-    }
-    if !Rules::read(rows)?.counts_gone_items_in_reports() {
-        return Ok(None);
     }
     let (unit, device, original, sealed_at, seq, retention) = match tombstone::read_tombstone(rows, id)? {
         Some(Tombstone::Disposed(it)) => (it.unit, it.device, it.original, it.sealed_at, it.sealed_by, it.retention),

@@ -23,7 +23,6 @@ use crate::{
         check::check_required_field,
         clock, names,
         record::{Fact, Facts, Value},
-        rules::Rules,
         scan,
         step::Stop,
     },
@@ -375,9 +374,7 @@ pub fn find_own_unarchived_case_of_item(
         let binding = CASE_ITEMS.read(rows, &(id.clone(), item))?;
         let case = CASES.read(rows, &id)?;
         let corrected = binding.as_ref().and_then(|binding| binding.corrected);
-        let is_taken_back = corrected.is_some()
-            && (!Rules::read(rows)?.allows_case_view_until_corrected()
-                || correction::is_in_force(rows, corrected, clock::read(rows)?.t)?);
+        let is_taken_back = corrected.is_some() && correction::is_in_force(rows, corrected, clock::read(rows)?.t)?;
         let bound = match binding.filter(|binding| binding.by != *who && !is_taken_back) {
             Some(binding) => !access::is_external_system(rows, &binding.by)?,
             None => false,
@@ -402,7 +399,7 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenCase) -> Result<Re
             msg!("hint-bind-to-existing-case")
         );
     }
-    names::claim_name(decision.rows, decision.rules, &command.case)?;
+    names::claim_name(decision.rows, &command.case)?;
     let seq = decision.next_seq();
     let row = CaseRow {
         id: command.case.clone(),
@@ -449,9 +446,7 @@ pub(crate) fn bind_items(decision: &mut Decision<'_>, command: &BindCase) -> Res
     let count = Value::from(bound.len() as u64);
     let facts = case_facts(&row, &[(Fact::Count, count)]);
     decision.append_record(Act::CaseBind, Rule::G6, items.clone(), facts);
-    if decision.rules.lets_later_acts_beat_corrections() {
-        items.iter().try_for_each(|item| withdraw_unbinding_correction(decision, &by, (&row.id, *item), seq))?;
-    }
+    items.iter().try_for_each(|item| withdraw_unbinding_correction(decision, &by, (&row.id, *item), seq))?;
     super::gone::record_left_out_items(decision, Act::CaseBind, gone);
     Ok(seq)
 }

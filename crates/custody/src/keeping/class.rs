@@ -2,7 +2,6 @@
 //!
 //! [`keeping::protection_in_effect`] says which of them reach an item.
 
-mod earlier;
 pub(crate) mod overwritten;
 
 use std::collections::BTreeMap;
@@ -14,7 +13,6 @@ use crate::{
     base::{
         check::{check_required_field, render_form_fields},
         record::{Fact, Facts},
-        rules::Rules,
         step::Stop,
     },
     item::{ItemRow, recording::Recording},
@@ -58,12 +56,6 @@ pub struct ClassifyItem {
     pub lifts: bool,
 }
 
-impl ClassifyItem {
-    pub(crate) const fn min_rules_version(&self) -> Rules {
-        Rules(if self.lifts { 7 } else { 1 })
-    }
-}
-
 impl Classes {
     /// Whether a class that another member was given by this row has been ended here since.
     pub(crate) fn has_lifted_inherited_class(&self, set: &ConfidentialityRow) -> bool {
@@ -89,9 +81,6 @@ impl Classes {
 }
 
 pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> Result<RecordSeq, Stop> {
-    if !decision.rules.accumulates_protections() {
-        return earlier::classify(decision, command);
-    }
     let id = command.item;
     let (by, item, _) = keeping::authorize_and_read_item(decision, Act::ItemClassify, id)?;
     check_required_field(msg!("the-basis"), &command.basis, Rule::G11)?;

@@ -20,8 +20,7 @@ use crate::{
         check::check_required_field,
         clock,
         cluster::newest_first_key,
-        record::{Fact, Facts},
-        rules::Rules,
+        record::{self, Fact, Facts},
         scan,
         step::{RoleStepRow, Stop},
     },
@@ -276,18 +275,15 @@ pub(crate) fn propose(
         effected: None,
     };
     write(decision.rows, &row);
-    let mut facts = facts!(
-        ..correction_facts(&row),
-        Before = decision.rules.message_as_fact(&before),
-        ReasonGiven = &command.reason
-    );
+    let mut facts =
+        facts!(..correction_facts(&row), Before = record::message_as_fact(&before), ReasonGiven = &command.reason);
     match &row.mistake {
         Mistake::Extension(..) | Mistake::Trigger(..) | Mistake::Binding(..) => {}
         Mistake::Archive(_, _, right) => facts.extend(case::archive_facts(right)),
         Mistake::Outages(right) => {
             facts.insert(
                 Fact::After,
-                decision.rules.message_as_fact(&outage::describe_outages(right, |one| Ok(one.right_ms))?),
+                record::message_as_fact(&outage::describe_outages(right, |one| Ok(one.right_ms))?),
             );
         }
     }
@@ -356,7 +352,7 @@ pub(crate) fn withdraw_and_record(
     write(decision.rows, &row);
     match unmark_corrected_row(decision, &row) {
         // What it named may be gone, and a revocation must not fail for that.
-        Err(Stop::Refused(_)) if decision.rules.ends_all_decisions_by_validity() => {}
+        Err(Stop::Refused(_)) => {}
         unmarked => unmarked?,
     }
     let facts = facts!(..correction_facts(&row), ReasonGiven = reason);
@@ -512,7 +508,7 @@ fn edit_trigger_correction_mark(
 fn activities_reached_via_item(rows: &dyn Rows, item: ItemId) -> Result<BTreeSet<ActivityId>, Stop> {
     let attached = BTreeSet::from_iter(scan::values_under_prefix(&ACTIVITIES_BY_ITEM, rows, &item)?);
     let is_gone = tombstone::read_tombstone(rows, item)?.is_some();
-    if is_gone && !attached.is_empty() && Rules::read(rows)?.ends_all_decisions_by_validity() {
+    if is_gone && !attached.is_empty() {
         return Ok(attached);
     }
     Ok(shared::activities_as_spelt(rows, item, &read_sealed(rows, item)?)?)
@@ -563,7 +559,7 @@ fn unit_of_gone_item_marked_by_record(
 ) -> Result<Option<UnitId>, RowError> {
     let row = keeping::read(rows, item)?;
     let mut set = row.extensions.iter().map(|one| one.seq).chain(row.triggers.iter().map(|one| one.seq));
-    let keeps = set.any(|set| set == seq) && Rules::read(rows)?.protects_whole_recordings();
+    let keeps = set.any(|set| set == seq);
     Ok(match tombstone::read_tombstone(rows, item)? {
         Some(was) if keeps => Some(was.unit().clone()),
         _ => None,
@@ -604,10 +600,8 @@ fn read_correction_within_reach(
         decision.note_item(item);
     }
     let gone = row.mistake.item().map(|item| tombstone::read_tombstone(&*decision.rows, item)).transpose()?.flatten();
-    let goes_by_tombstone =
-        matches!(row.mistake, Mistake::Trigger(..)) && decision.rules.ends_all_decisions_by_validity();
     match gone {
-        Some(was) if goes_by_tombstone => require_within_unit(by, was.unit())?,
+        Some(was) if matches!(row.mistake, Mistake::Trigger(..)) => require_within_unit(by, was.unit())?,
         _ => check_rights_over_mistake(decision.rows, by, &row.mistake)?,
     }
     Ok(row)

@@ -12,7 +12,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        rules::Rules,
         scan,
         subtable::{Number, Subtable},
     },
@@ -103,10 +102,7 @@ pub fn activities_of_gone_scope_items(
     who: Option<&PrincipalRow>,
 ) -> Result<BTreeSet<ActivityId>, RowError> {
     let mut activities = BTreeSet::new();
-    if scope.whole_activities
-        && scope.items.len() <= limits::BATCH_ITEMS_MAX
-        && Rules::read(rows)?.tracks_item_status_and_holder_copies()
-    {
+    if scope.whole_activities && scope.items.len() <= limits::BATCH_ITEMS_MAX {
         for item in &scope.items {
             if tombstone::read_tombstone(rows, *item)?
                 .is_some_and(|was| who.is_none_or(|who| who.covers_unit(was.unit())))
@@ -127,7 +123,7 @@ pub fn scope_items_plus_surviving_members(
     who: &PrincipalRow,
 ) -> Result<Vec<ItemId>, RowError> {
     let mut all = scope.items.clone();
-    if all.len() > limits::BATCH_ITEMS_MAX || !Rules::read(rows)?.protects_rest_of_removed_recording() {
+    if all.len() > limits::BATCH_ITEMS_MAX {
         return Ok(all);
     }
     let is_reached = |id: ItemId| -> Result<bool, RowError> {
@@ -166,7 +162,7 @@ pub(super) fn has_disposed_item_within_reach(
     items: &[ItemId],
     who: &PrincipalRow,
 ) -> Result<bool, RowError> {
-    if items.len() > limits::BATCH_ITEMS_MAX || !Rules::read(rows)?.protects_rest_of_removed_recording() {
+    if items.len() > limits::BATCH_ITEMS_MAX {
         return Ok(false);
     }
     for item in items {
@@ -216,7 +212,7 @@ pub(super) fn split_off_gone_items(
     items: &[ItemId],
     keeps_more: bool,
 ) -> Result<(Vec<ItemId>, BTreeMap<ItemId, Refusal>), RowError> {
-    if decision.rules.tracks_item_status_and_holder_copies() && items.len() <= limits::BATCH_ITEMS_MAX {
+    if items.len() <= limits::BATCH_ITEMS_MAX {
         let gone = gone_items_with_refusals(&*decision.rows, items)?;
         let left: Vec<_> = items.iter().copied().filter(|item| !gone.contains_key(item)).collect();
         if keeps_more || !left.is_empty() {

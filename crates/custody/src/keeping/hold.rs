@@ -23,7 +23,6 @@ use crate::{
         check::{check_required_field, check_text_length},
         names,
         record::{Fact, Facts},
-        rules::Rules,
         scan,
         step::{RoleStepRow, Stop},
     },
@@ -52,8 +51,6 @@ pub const HOLDS_BY_ACTIVITY: Table<(ActivityId, HoldId), HoldId> = Table::new(38
 
 /// The holds in force that have a query.
 pub const QUERY_HOLDS: Table<HoldId, HoldId> = Table::new(27, "query_holds");
-
-const QUERY_HOLDS_BEFORE_6_MAX: usize = 200;
 
 /// The reserved prefix of the holds that a rule places on items handed out under a request.
 pub(crate) const OF_REQUEST: &str = "REQ-";
@@ -139,12 +136,6 @@ pub struct HoldScope {
 }
 
 impl HoldScope {
-    /// The first rules that know all its conditions.
-    #[must_use]
-    pub fn min_rules_version(&self) -> Rules {
-        Rules(if self.queries.iter().all(|query| query.text.is_empty()) { 1 } else { 6 })
-    }
-
     /// A hold on nothing is a mistake, in its preview too.
     pub fn refuse_empty(&self) -> Result<(), Refusal> {
         if self.items.is_empty() && self.cases.is_empty() && self.queries.is_empty() {
@@ -256,12 +247,11 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
     let mut row = match HOLDS.read(decision.rows, &command.hold)? {
         Some(row) => check_may_widen(&by, command, row)?,
         None => {
-            names::claim_name(decision.rows, decision.rules, &command.hold)?;
+            names::claim_name(decision.rows, &command.hold)?;
             new_hold_row(command, &by.id, by.unit.clone(), decision)
         }
     };
-    if decision.rules.accumulates_protections()
-        && by.unit.is_none()
+    if by.unit.is_none()
         && !unit::is_scope_within_unit(&*decision.rows, row.unit.as_ref(), &command.scope, gone.keys().copied())?
     {
         row.unit = None;
@@ -273,9 +263,7 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
         facts.insert(Fact::Activity, shared::join_activity_names(&activities).into());
     }
     decision.append_record(Act::HoldPlace, Rule::G3, command.scope.items.clone(), facts);
-    if decision.rules.protects_rest_of_removed_recording() {
-        gone::index_hold_on_gone_items(decision.rows, &row.id, &by, gone.keys().copied())?;
-    }
+    gone::index_hold_on_gone_items(decision.rows, &row.id, &by, gone.keys().copied())?;
     gone::record_left_out_items(decision, Act::HoldPlace, gone);
     // Cancel a pending release: its first signer did not know what the hold covers now.
     if let HoldState::Releasing(first, _) = &row.state {
@@ -293,7 +281,7 @@ pub(crate) fn place_by_rule(
     rule: Cite<'_>,
 ) -> Result<(), Stop> {
     let found = HOLDS.read(&*decision.rows, &command.hold)?;
-    if found.is_none() && decision.rules.registers_automatic_hold_names() {
+    if found.is_none() {
         names::add_or_remove_spelling(decision.rows, names::Register::Hold, command.hold.as_str(), true)?;
     }
     let mut row = found.unwrap_or_else(|| new_hold_row(command, by, None, decision));
@@ -457,10 +445,10 @@ fn add_scope(
         if HOLDS_BY_ITEM.read(decision.rows, &key)?.is_none() {
             HOLDS_BY_ITEM.write(decision.rows, &key, &row.id);
             row.items += 1;
-            if !scope.whole_activities && decision.rules.extends_holds_to_later_activities() {
+            if !scope.whole_activities {
                 shared::ONLY_THIS.write(decision.rows, (*item, row.seq), &());
             }
-        } else if scope.whole_activities && decision.rules.extends_holds_to_later_activities() {
+        } else if scope.whole_activities {
             shared::ONLY_THIS.remove(decision.rows, (*item, row.seq));
         }
     }
@@ -482,15 +470,11 @@ fn add_scope(
     }
     if first_query && !row.queries.is_empty() {
         // `holds_with_query` reads a limited number of holds, so a hold beyond that limit would silently keep nothing.
-        let max =
-            if decision.rules.allows_more_query_holds() { limits::QUERY_HOLDS_MAX } else { QUERY_HOLDS_BEFORE_6_MAX };
-        let standing = QUERY_HOLDS.scan(decision.rows, &(), None, max)?.len();
-        if standing >= max {
+        let standing = QUERY_HOLDS.scan(decision.rows, &(), None, limits::QUERY_HOLDS_MAX)?.len();
+        if standing >= limits::QUERY_HOLDS_MAX {
             let message = msg!("hold-by-query-limit", count = standing);
             let remedy = msg!("hint-avoid-hold-by-query");
-            let reason =
-                if decision.rules.records_hold_limit_refusals() { Reason::WrongState } else { Reason::Overloaded };
-            return Err(Refusal::new(reason, Rule::G3, message, remedy).into());
+            refuse!(WrongState, Rule::G3, message, remedy);
         }
         QUERY_HOLDS.write(decision.rows, &row.id, &row.id);
     }
@@ -510,9 +494,7 @@ fn check_scope(decision: &Decision<'_>, by: &PrincipalRow, scope: &HoldScope) ->
     }
     for query in &scope.queries {
         check_query(by, query)?;
-        if decision.rules.normalises_names() {
-            check_units_devices_and_words(&*decision.rows, query)?;
-        }
+        check_units_devices_and_words(&*decision.rows, query)?;
     }
     Ok(())
 }

@@ -46,7 +46,7 @@ pub fn recent_clock_jump(rows: &dyn Rows) -> Result<Option<ClockJumpRow>, RowErr
 pub(crate) fn record_clock_jump_if_any(decision: &mut Decision<'_>, before: &ClockRow) -> Result<(), RowError> {
     let after = clock::read(decision.rows)?;
     let by_ms = after.unexplained_drift_ms().saturating_sub(before.unexplained_drift_ms());
-    if !decision.rules.records_clock_jumps() || before.ticks == 0 || by_ms.unsigned_abs() < JUMP_MS_MIN {
+    if before.ticks == 0 || by_ms.unsigned_abs() < JUMP_MS_MIN {
         return Ok(());
     }
     let facts = facts!(From = before.wall, To = after.wall);

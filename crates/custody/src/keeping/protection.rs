@@ -2,8 +2,6 @@
 //!
 //! They are looked up and never copied, so the order in which items and decisions arrive does not matter.
 
-pub(super) mod earlier;
-
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use strongroom_types::{
@@ -12,7 +10,6 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::rules::Rules,
     item::{
         recording::{Member, MemberRelation, Recording},
         tombstone::{self, Tombstone},
@@ -93,9 +90,6 @@ impl RestrictionsAndClass {
 
 /// The protection of an item, also of one that is gone.
 pub fn protection_in_effect(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<RestrictionsAndClass, RowError> {
-    if !Rules::read(rows)?.protects_whole_recordings() {
-        return earlier::protection_with_original(rows, item);
-    }
     let recording = Recording::load(rows, item)?;
     let is_stored = recording.member(item).is_some_and(|own| own.is_stored);
     Ok(RestrictionsAndClass {
@@ -104,19 +98,16 @@ pub fn protection_in_effect(rows: &(impl Rows + ?Sized), item: ItemId) -> Result
     })
 }
 
-/// The restrictions that a decision about these items knows of if it is given now. None under rules that do not note that.
+/// The restrictions that a decision about these items knows of if it is given now.
 pub(crate) fn current_restriction_seqs(
     rows: &dyn Rows,
     items: &[ItemId],
-) -> Result<Option<Vec<(ItemId, RecordSeq)>>, RowError> {
-    if !Rules::read(rows)?.ends_all_decisions_by_validity() {
-        return Ok(None);
-    }
+) -> Result<Vec<(ItemId, RecordSeq)>, RowError> {
     let mut known = Vec::new();
     for item in items {
         known.extend(protection_in_effect(rows, *item)?.restriction_and_secret_seqs().map(|record| (*item, record)));
     }
-    Ok(Some(known))
+    Ok(known)
 }
 
 /// The protection of the item whose recording this is.
@@ -190,9 +181,6 @@ fn combine_member_protections(
     }
     if decided.is_empty() {
         return Ok(RestrictionsAndClass::default());
-    }
-    if !Rules::read(rows)?.accumulates_protections() {
-        return earlier::protection_in_recording(rows, recording);
     }
 
     let mut restrictions = Vec::new();

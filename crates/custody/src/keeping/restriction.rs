@@ -17,7 +17,6 @@ use crate::{
     base::{
         check::{check_required_field, render_form_fields},
         record::{Fact, Facts},
-        rules::Rules,
         step::Stop,
         subtable::{Number, Subtable},
     },
@@ -28,7 +27,7 @@ use crate::{
     },
     keeping::{
         self, KEEPING, RestrictionKind, RestrictionRow, RestrictionsAndClass, class::Classes, protection,
-        transfer::check_rights_over_item, twins,
+        transfer::check_rights_over_item,
     },
     registers::{
         access::{self, PrincipalRow},
@@ -126,16 +125,7 @@ pub(crate) fn restrict_or_lift(decision: &mut Decision<'_>, command: &RestrictIt
         row.own_restrictions().own.iter().filter(|own| own.kind == kind).count(),
         "restrictions",
     )?;
-    let seq = add_and_record(
-        decision,
-        item,
-        kind,
-        Said { by: &by.id, reason: &reason, rule: Rule::C1, facts: Facts::new() },
-    )?;
-    if kind == RestrictionKind::SuspectedSecret {
-        twins::spread_secret_to_twins(decision, item, &by.id)?;
-    }
-    Ok(seq)
+    add_and_record(decision, item, kind, Said { by: &by.id, reason: &reason, rule: Rule::C1, facts: Facts::new() })
 }
 
 /// Restricts an item by a rule as a suspected state secret, unless it has that suspicion already.
@@ -146,8 +136,7 @@ pub(crate) fn restrict_as_suspected_secret(
     by: &PrincipalId,
 ) -> Result<(), Stop> {
     let kind = RestrictionKind::SuspectedSecret;
-    let adds_up = decision.rules.accumulates_protections();
-    let is_same = |own: &RestrictionRow| own.kind == kind && (own.reason == reason || !adds_up);
+    let is_same = |own: &RestrictionRow| own.kind == kind && own.reason == reason;
     if !keeping::read(&*decision.rows, id)?.own_restrictions().own.iter().any(is_same) {
         // The record of a tick has no person of its own.
         add_and_record(decision, id, kind, Said { by, reason, rule: Rule::B10, facts: facts!(Principal = by) })?;
@@ -158,9 +147,6 @@ pub(crate) fn restrict_as_suspected_secret(
 /// Refuses a recording that a certificate calls removed as a secret. The two who can release a quarantine do not answer for secrets,
 /// so no request opens it until its restriction is lifted.
 pub(crate) fn refuse_removed_before_restore(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), Stop> {
-    if !Rules::read(rows)?.asks_disks_of_erasures_after_restore() {
-        return Ok(());
-    }
     for (_, restriction) in keeping::protection_in_effect(rows, id)?.restrictions {
         let shown_by = restriction.reason.strip_prefix("= ").and_then(|name| name.parse::<RemovalId>().ok());
         if let (RestrictionKind::SuspectedSecret, Some(removal)) = (restriction.kind, shown_by) {
@@ -172,30 +158,15 @@ pub(crate) fn refuse_removed_before_restore(rows: &(impl Rows + ?Sized), id: Ite
 }
 
 pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Result<RecordSeq, Stop> {
-    if !decision.rules.protects_whole_recordings() {
-        decision.authorize_for_roles(Act::ItemUnrestrict, &CUSTODIAN_AND_LEGAL)?;
-    }
     let id = command.item;
     let (by, item, row) = keeping::authorize_and_read_item(decision, Act::ItemUnrestrict, id)?;
     check_required_field(msg!("the-reason"), &command.reason, Rule::C1)?;
     let said = Said { by: &by.id, reason: &command.reason, rule: Rule::C1, facts: Facts::new() };
-    if !decision.rules.protects_whole_recordings() {
-        let only = row.last_restriction.ok_or_else(|| not_restricted_refusal(id))?;
-        return write_and_record(
-            decision,
-            id,
-            Restrictions::default(),
-            (Act::ItemUnrestrict, Some(only.kind), None),
-            said,
-        );
-    }
 
     let recording = Recording::load(&*decision.rows, id)?;
     let standing = protection::protection_in_recording(&*decision.rows, &recording)?.restrictions;
     let is_absent = |record: &RecordSeq| !standing.is_empty() && standing.iter().all(|(_, one)| one.seq != *record);
-    if let Some(record) = command.record.filter(is_absent)
-        && decision.rules.accumulates_protections()
-    {
+    if let Some(record) = command.record.filter(is_absent) {
         refuse!(
             WrongState,
             Rule::C1,
@@ -226,9 +197,7 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
             let mut set = row.own_restrictions();
             keeping::check_item_mark_limit(set.released_from.len(), "restrictions")?;
             set.released_from.push(lifted.seq);
-            if decision.rules.accumulates_protections() {
-                set.note_if_released_as_same_as_film(&[lifted.seq], may_differ);
-            }
+            set.note_if_released_as_same_as_film(&[lifted.seq], may_differ);
             (id, set)
         }
     };
@@ -236,10 +205,7 @@ pub(crate) fn lift(decision: &mut Decision<'_>, command: &LiftRestriction) -> Re
     let seq = write_and_record(decision, on, set, step, Said { facts: facts!(Entry = lifted.seq.0), ..said })?;
 
     let has_it = |whole: &RestrictionsAndClass| whole.restriction_and_secret_seqs().any(|record| record == lifted.seq);
-    if !may_differ
-        && decision.rules.accumulates_protections()
-        && let Some(original) = find_protected_film_or_original(&*decision.rows, &recording, has_it)?
-    {
+    if !may_differ && let Some(original) = find_protected_film_or_original(&*decision.rows, &recording, has_it)? {
         let message = msg!("restriction-is-of-original", item = id, original);
         refuse!(WrongState, Rule::C1, message, msg!("hint-lift-on-original", original));
     }
@@ -266,14 +232,10 @@ pub(super) fn may_differ_from_film(
     (id, item): (ItemId, ItemRow),
     recording: &Recording,
 ) -> Result<bool, RowError> {
-    let rules = Rules::read(rows)?;
     if let Some(derived) = &item.description.derived {
         let mut methods = vec![Some(derived.method)];
         // Calling the same bytes masked masks nothing.
-        for copy in recording
-            .stored_members()
-            .filter(|copy| recording.is_item_or_its_copy(*copy) && rules.accumulates_protections())
-        {
+        for copy in recording.stored_members().filter(|copy| recording.is_item_or_its_copy(*copy)) {
             methods.push(ITEMS.read(rows, &copy)?.and_then(|row| row.description.derived).map(|it| it.method));
         }
         return Ok(methods.iter().all(|method| *method == Some(Method::Masked)));
@@ -282,7 +244,7 @@ pub(super) fn may_differ_from_film(
     let wholes = derived::films_or_original_of(rows, id, &ItemForReports { item, gone: None })?;
     let films: BTreeSet<_> =
         wholes.into_iter().filter_map(|whole| recording.member(whole)).map(|it| it.copy_of).collect();
-    Ok(rules.ties_companions_by_every_name() && !films.is_empty() && (!is_plain || films.len() > 1))
+    Ok(!films.is_empty() && (!is_plain || films.len() > 1))
 }
 
 /// The same for the item whose recording this is, or for one of its copies, since a release counts for them all.
@@ -355,9 +317,6 @@ fn add_and_record(
 ) -> Result<RecordSeq, Stop> {
     let mut set = keeping::read(&*decision.rows, id)?.own_restrictions();
     let before = set.own.iter().map(|own| own.kind).max();
-    if !decision.rules.accumulates_protections() {
-        set.own.retain(|own| own.kind != kind || own.reason != said.reason);
-    }
     set.own.push(RestrictionRow {
         kind,
         reason: said.reason.to_owned(),
@@ -377,14 +336,12 @@ fn write_and_record(
     let name = |kind: Option<RestrictionKind>| kind.map_or("none", RestrictionKind::name);
     let mut facts = facts!(..said.facts, Before = name(before), After = name(after), ReasonGiven = said.reason);
     let mut row = keeping::read(&*decision.rows, id)?;
-    if decision.rules.protects_whole_recordings() {
-        let standing = set.own.iter().map(|own| (format!("restriction.{}", own.seq.0), own.kind.name().to_owned()));
-        if set.own.len() > 1 {
-            facts.extend(Fact::Form.pair_with_value_if_some(render_form_fields(&standing.collect())));
-        }
-        facts.insert(Fact::Count, (set.own.len() as u64).into());
-        row.restrictions = Some(set);
+    let standing = set.own.iter().map(|own| (format!("restriction.{}", own.seq.0), own.kind.name().to_owned()));
+    if set.own.len() > 1 {
+        facts.extend(Fact::Form.pair_with_value_if_some(render_form_fields(&standing.collect())));
     }
+    facts.insert(Fact::Count, (set.own.len() as u64).into());
+    row.restrictions = Some(set);
     let seq = decision.append_record(act, said.rule, vec![id], facts);
     row.last_restriction =
         after.map(|kind| RestrictionRow { kind, reason: said.reason.to_owned(), by: said.by.clone(), seq });

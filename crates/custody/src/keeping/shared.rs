@@ -4,7 +4,7 @@
 //! They reach every item that was ever part of the activity: footage of other cameras, later uploads, and items that
 //! were taken out again. Otherwise people could take footage out of the activity to keep it from a complaint.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use strongroom_types::{
     ActivityId, ItemId, Message, PrincipalId, RecordSeq, Refusal, Rule, UnixMillis, msg,
@@ -13,7 +13,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        rules::Rules,
         scan,
         step::Stop,
         subtable::{Number, Subtable},
@@ -142,9 +141,7 @@ pub(crate) fn all_triggers_of_item(rows: &(impl Rows + ?Sized), id: ItemId) -> R
     for (seq, first) in TRIGGERED_THROUGH.values_under_prefix(rows, &id)? {
         let mut activities = BTreeSet::from([first]);
         // A correction may have ended it in one activity and left it in another.
-        if Rules::read(rows)?.accumulates_protections()
-            && let Some(counted) = trace::read_item_or_trace(rows, id)?
-        {
+        if let Some(counted) = trace::read_item_or_trace(rows, id)? {
             activities.extend(all_activities_of_item(rows, id, &counted.item)?);
         }
         for activity in activities {
@@ -154,50 +151,42 @@ pub(crate) fn all_triggers_of_item(rows: &(impl Rows + ?Sized), id: ItemId) -> R
     Ok(triggers)
 }
 
-/// Sets a trigger on whole activities, and says on which. It is refused if it would add nothing to any of them.
+/// Sets a trigger on whole activities. It is refused if it would add nothing to any of them.
 pub(crate) fn set_trigger(
     rows: &mut (impl Rows + ?Sized),
-    activities: BTreeSet<ActivityId>,
+    activities: &BTreeSet<ActivityId>,
     trigger: &TriggerRow,
-) -> Result<BTreeSet<ActivityId>, Stop> {
-    let rules = Rules::read(&*rows)?;
-    let mut repeats = BTreeMap::new();
-    for activity in &activities {
+) -> Result<(), Stop> {
+    let mut repeats = Vec::new();
+    for activity in activities {
         let standing = read(&*rows, activity)?.triggers;
-        if let Err(refusal) = refuse_repeated_trigger(rules, &standing, trigger, msg!("the-activity", activity)) {
-            repeats.insert(activity.clone(), refusal);
-        }
+        repeats.extend(refuse_repeated_trigger(&standing, trigger, msg!("the-activity", activity)).err());
     }
-    if let Some((_, refusal)) = repeats.last_key_value()
-        && repeats.len() == activities.len()
+    if repeats.len() == activities.len()
+        && let Some(refusal) = repeats.pop()
     {
-        return Err(refusal.clone().into());
+        return Err(refusal.into());
     }
 
     // Each activity gets it, so that it stands there when an earlier one is corrected.
-    let set: BTreeSet<_> = activities
-        .into_iter()
-        .filter(|activity| rules.accumulates_protections() || !repeats.contains_key(activity))
-        .collect();
-    for activity in &set {
+    for activity in activities {
         let mut row = read(&*rows, activity)?;
         keeping::check_item_mark_limit(row.triggers.len(), "triggers")?;
         row.triggers.push(trigger.clone());
         ACTIVITY_KEEPING.write(rows, activity, &row);
     }
-    Ok(set)
+    Ok(())
 }
 
 /// Refuses a trigger that says again what a standing one says. A second complaint is a trigger of its own.
 pub(super) fn refuse_repeated_trigger(
-    rules: Rules,
     standing: &[TriggerRow],
     trigger: &TriggerRow,
     of: Message,
 ) -> Result<(), Refusal> {
     let is_same = |set: &&TriggerRow| {
         let says_the_same = (&set.basis, &set.by) == (&trigger.basis, &trigger.by);
-        set.code == trigger.code && set.corrected.is_none() && (says_the_same || !rules.accumulates_protections())
+        set.code == trigger.code && set.corrected.is_none() && says_the_same
     };
     let Some(same) = standing.iter().find(is_same) else { return Ok(()) };
     refuse!(

@@ -11,7 +11,6 @@ use strongroom_types::{
 use crate::base::{
     check::sha256,
     names::{self, Register},
-    rules::Rules,
     subtable::{Number, Subtable},
 };
 
@@ -20,7 +19,7 @@ const SENT: Subtable<(NameDigest, ActivityId), ActivityId> = Subtable::new(Numbe
 
 /// Notes the activity that an item was sent with.
 pub(crate) fn store_unopened_spelling(rows: &mut dyn Rows, activity: &ActivityId) -> Result<(), RowError> {
-    if Rules::read(rows)?.ties_companions_by_every_name() && !opened_spellings(rows, activity)?.contains(activity) {
+    if !opened_spellings(rows, activity)?.contains(activity) {
         SENT.write(rows, (normal_form_digest(activity), activity.clone()), activity);
     }
     Ok(())

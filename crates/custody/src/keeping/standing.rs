@@ -3,22 +3,19 @@
 //! Whatever reads, keeps or takes an item asks here, and matches the answer without `_`. So a new standing does not compile until
 //! each of them handles it.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use strongroom_types::{
     ItemDigest, ItemId, RecordSeq,
-    rows::{RowError, Rows, TableId},
+    rows::{RowError, Rows},
 };
 
 use crate::{
-    base::rules::Rules,
     item::{
-        ITEMS, bytes, derived,
+        ITEMS, bytes,
         loss::LOSSES,
         recording::Recording,
         tombstone::{self, Tombstone},
     },
-    keeping::{self, Class, KEEPING, RestrictionKind},
+    keeping::{self, Class, RestrictionKind},
 };
 
 /// Of several items with the same bytes, the greatest standing counts for their copies.
@@ -75,15 +72,11 @@ pub fn status_of_bytes(
 ) -> Result<Option<(ItemStatus, ItemId)>, RowError> {
     let mut greatest = None;
     let mut last = (Recording::default(), AllowedReaders::None);
-    let has_recordings = Rules::read(rows)?.protects_whole_recordings();
     for id in bytes::items_with_blake3(rows, blake3)? {
         // Copies share their limit, and finding it reads them all.
         let shared = || {
             if !last.0.is_item_or_its_copy(id) {
-                last = (
-                    if has_recordings { Recording::load(rows, id)? } else { Recording::default() },
-                    reader_limit_of_item(rows, id)?,
-                );
+                last = (Recording::load(rows, id)?, reader_limit_of_item(rows, id)?);
             }
             Ok(last.1)
         };
@@ -114,20 +107,4 @@ pub fn reader_limit_of_item(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<A
     });
     let classed = said.class.filter(|set| set.class == Class::StateSecret).map(|set| AllowedReaders::Secret(set.seq));
     Ok(restricted.chain(classed).max().unwrap_or(AllowedReaders::None))
-}
-
-/// The items whose standing these changes may alter under rules version 5.
-pub(crate) fn affected_items(
-    before: &dyn Rows,
-    changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>,
-) -> Result<BTreeSet<ItemId>, RowError> {
-    let mut items = BTreeSet::new();
-    for (table, key) in changes.keys().filter(|(table, _)| [ITEMS.id, LOSSES.id, KEEPING.id].contains(table)) {
-        let Ok(item) = ItemId::try_from(key.as_slice()) else { continue };
-        items.insert(item);
-        if *table == KEEPING.id {
-            items.extend(derived::derived_items_and_companions(before, item)?);
-        }
-    }
-    Ok(items)
 }

@@ -19,7 +19,6 @@ use crate::{
         check::{check_required_field, check_text_length},
         clock,
         record::{Fact, Facts},
-        rules::Rules,
         scan,
         step::{RoleStepRow, Stop},
     },
@@ -330,16 +329,10 @@ fn is_item_in_own_unit_case(
 ) -> Result<bool, RowError> {
     let t = clock::read(rows)?.t;
     let mut cases = case::all_bindings_of_item(rows, id)?;
-    let rules = Rules::read(rows)?;
     let mut was_own = false;
-    if let (true, Some(counted)) = (rules.protects_whole_recordings(), trace::read_item_or_trace(rows, id)?) {
-        was_own = rules.lets_unit_see_refiled_evidence()
-            && counted.item.past_and_present_units().any(|unit| principal.covers_unit(unit));
-        let wholes = match rules.ties_companions_by_every_name() {
-            true => derived::likeliest_films_or_original(rows, id, &counted)?,
-            false => derived::films_or_original_of(rows, id, &counted)?,
-        };
-        for whole in wholes {
+    if let Some(counted) = trace::read_item_or_trace(rows, id)? {
+        was_own = counted.item.past_and_present_units().any(|unit| principal.covers_unit(unit));
+        for whole in derived::likeliest_films_or_original(rows, id, &counted)? {
             cases.extend(case::all_bindings_of_item(rows, whole)?);
         }
     }

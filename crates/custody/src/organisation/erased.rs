@@ -15,7 +15,7 @@ use crate::{
         subtable::{Number, Subtable},
     },
     item::{ERASED, ITEMS, ItemRow},
-    keeping::{restriction, twins},
+    keeping::restriction,
     registers::{access, decision::Decision, freeze, unanswered},
 };
 
@@ -84,7 +84,6 @@ pub(crate) fn quarantine_erased_items(decision: &mut Decision<'_>, command: &Qua
     if let (ErasureEvidence::Removal(_), Some((name, by))) = (command.shown_by, &certificate) {
         for id in &found {
             restriction::restrict_as_suspected_secret(decision, *id, &format!("= {name}"), &by.id)?;
-            twins::spread_secret_to_twins(decision, *id, &by.id)?;
         }
     }
     Ok(u32::try_from(found.len()).expect("at most a page"))
@@ -123,8 +122,7 @@ pub(crate) fn quarantine_from_disk_report(decision: &mut Decision<'_>, command: 
 
 /// Whoever restores the cluster may compare certificates too, until the freeze ends. The record names them.
 fn authorize_certificate_check(decision: &Decision<'_>) -> Result<access::PrincipalRow, Stop> {
-    let is_restoring =
-        decision.rules.asks_disks_of_erasures_after_restore() && freeze::current_freeze(&*decision.rows)?.is_some();
+    let is_restoring = freeze::current_freeze(&*decision.rows)?.is_some();
     match decision.authorize(Act::OrphanAdopt) {
         Ok(by) if is_restoring => Ok(by),
         Err(stop @ Stop::Rows(_)) => Err(stop),

@@ -57,22 +57,16 @@ pub(crate) fn create_cluster(decision: &mut Decision<'_>, command: &CreateCluste
     INDEXED.write(decision.rows, &(), &IndexCoverage::All);
     RECORDS_INDEXED.write(decision.rows, &(), &());
     FILED.write(decision.rows, &(), &IndexCoverage::All);
-    if decision.rules.tracks_item_status_and_holder_copies() {
-        CAUGHT_UP.write(decision.rows, &(), &BackfillPosition::All);
-        crate::pending::FILED.write(decision.rows, &(), &crate::pending::BackfillProgress::ALL);
-        crate::starts::FILED.write(decision.rows, &(), &IndexCoverage::All);
-    }
-    if decision.rules.ties_companions_by_every_name() {
-        REVIEWED.write(decision.rows, (), &IndexCoverage::All);
-        TIES_FILED.write(decision.rows, (), &IndexCoverage::All);
-    }
-    if decision.rules.protects_whole_recordings() {
-        FILLED.write(decision.rows, (), &Filled::All);
-        companion::FILED.write(decision.rows, (), &IndexCoverage::All);
-        quota::COUNTED.write(decision.rows, &(), &IndexCoverage::All);
-        for register in Register::ALL {
-            names::FILED.write(decision.rows, &(register as u64), &None);
-        }
+    CAUGHT_UP.write(decision.rows, &(), &BackfillPosition::All);
+    crate::pending::FILED.write(decision.rows, &(), &crate::pending::BackfillProgress::ALL);
+    crate::starts::FILED.write(decision.rows, &(), &IndexCoverage::All);
+    REVIEWED.write(decision.rows, (), &IndexCoverage::All);
+    TIES_FILED.write(decision.rows, (), &IndexCoverage::All);
+    FILLED.write(decision.rows, (), &Filled::All);
+    companion::FILED.write(decision.rows, (), &IndexCoverage::All);
+    quota::COUNTED.write(decision.rows, &(), &IndexCoverage::All);
+    for register in Register::ALL {
+        names::FILED.write(decision.rows, &(register as u64), &None);
     }
     let start = ClockRow { t: command.cluster.created_at, wall: command.cluster.created_at, ..ClockRow::default() };
     CLOCK.write(decision.rows, &(), &start);

@@ -92,9 +92,7 @@ pub struct ProposalRow {
 
 pub(crate) fn propose_profile(decision: &mut Decision<'_>, command: &ProposeProfile) -> Result<RecordSeq, Stop> {
     let security = decision.authorize_agency_wide(Act::ProfilePropose)?;
-    let read =
-        if decision.rules.parses_profiles_of_version_4() { Profile::from_toml } else { Profile::from_toml_of_rules_3 };
-    let profile = read(&command.toml).map_err(|mistakes| Refusal::invalid(mistakes.to_message()))?;
+    let profile = Profile::from_toml(&command.toml).map_err(|mistakes| Refusal::invalid(mistakes.to_message()))?;
     if let Some(waiting) = PROPOSALS.read(decision.rows, &profile.name)? {
         refuse!(
             WrongState,

@@ -102,21 +102,6 @@ pub struct AddDevice {
     pub asset: Option<DeviceAsset>,
 }
 
-impl NoteRefusal {
-    /// Replicas of rules version 4 cannot decode the acts that came after it.
-    #[must_use]
-    pub const fn min_rules_version(&self) -> crate::base::rules::Rules {
-        crate::base::rules::Rules(if matches!(self.act.number(), 447..=449 | 460..) { 5 } else { 1 })
-    }
-}
-
-impl AddDevice {
-    pub(crate) const fn min_rules_version(&self) -> crate::base::rules::Rules {
-        let is_new = matches!(self.device_type, DeviceType::VehicleCamera | DeviceType::Drone);
-        crate::base::rules::Rules(if is_new { 5 } else { 1 })
-    }
-}
-
 /// Records a refusal that a node decided by itself: of an unknown call, a handshake or a read.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct NoteRefusal {
@@ -154,16 +139,13 @@ pub(crate) fn register_people(decision: &mut Decision<'_>, command: &RegisterPeo
         return Err(Refusal::invalid(msg!("people-list-length", max = limits::PEOPLE_LISTED_MAX)).into());
     }
     let first = decision.next_seq();
-    let has_cards =
-        decision.rules.tags_activities_by_officer_card() && command.people.iter().any(|(_, number)| !number.is_empty());
+    let has_cards = command.people.iter().any(|(_, number)| !number.is_empty());
     let mut holders_by_card = if has_cards { holders_by_card_number(&*decision.rows)? } else { CardHolders::new() };
     for (person, number) in &command.people {
         crate::base::check::check_text_length(msg!("the-officer-certificate-number"), number)?;
         register_principal(decision, person)?;
         if !number.is_empty() {
             OFFICER_NUMBERS.write(decision.rows, &person.principal, number);
-        }
-        if has_cards && !number.is_empty() {
             let holders = holders_by_card.entry(fold_lookalikes(number)).or_default();
             cards::refuse_card_in_use(&*decision.rows, number, holders)?;
             holders.push(person.principal.clone());
@@ -193,7 +175,7 @@ pub(crate) fn check_and_write_principal(
     if let Some(unit) = &command.unit {
         unit::read_live(decision.rows, unit)?;
     }
-    names::claim_name(decision.rows, decision.rules, &command.principal)?;
+    names::claim_name(decision.rows, &command.principal)?;
     refuse_known_key(decision, &command.key)?;
     let row = PrincipalRow {
         id: command.principal.clone(),
@@ -303,7 +285,7 @@ pub(crate) fn check_and_write_unit(decision: &mut Decision<'_>, command: &AddUni
     if UNITS.read(decision.rows, &command.unit)?.is_some() {
         return Err(already_exists_refusal(msg!("the-unit", unit = command.unit)).into());
     }
-    names::claim_name(decision.rows, decision.rules, &command.unit)?;
+    names::claim_name(decision.rows, &command.unit)?;
     let row = UnitRow {
         id: command.unit.clone(),
         full_name: command.full_name.clone(),
@@ -321,7 +303,7 @@ pub(crate) fn add_device(decision: &mut Decision<'_>, command: &AddDevice) -> Re
     require_within_unit(&custodian, &command.unit)?;
     // Its footage would be filed under two cameras, and a log would not find its film.
     let other = crate::field::strays::resolve_device(&*decision.rows, &command.device)?;
-    if other != command.device && decision.rules.refuses_camera_number_as_name() {
+    if other != command.device {
         let message = msg!("device-number-taken", number = command.device, device = other);
         refuse!(AlreadyExists, Rule::C1, message, msg!("hint-device-number-taken"));
     }
@@ -350,7 +332,7 @@ pub(crate) fn check_and_write_device(
     if DEVICES.read(decision.rows, &command.device)?.is_some() {
         return Err(already_exists_refusal(msg!("the-device", device = command.device)).into());
     }
-    names::claim_name(decision.rows, decision.rules, &command.device)?;
+    names::claim_name(decision.rows, &command.device)?;
     let row = DeviceRow {
         id: command.device.clone(),
         unit: command.unit.clone(),
@@ -380,7 +362,6 @@ pub(crate) fn record_refusal_from_node(decision: &mut Decision<'_>, command: &No
     let seq = decision.append_refusal_record(stamp, command.act, &refusal, items, facts);
     if let Some((item, sender)) = command.item.zip(principal)
         && (command.call.as_str(), refusal.reason) == (report::CHECK_OF_FILE, Reason::Removed)
-        && decision.rules.records_senders_of_removed_secrets()
     {
         report::record_sighting_if_item_removed(decision, item, &sender)?;
     }

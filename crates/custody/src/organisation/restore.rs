@@ -144,13 +144,9 @@ pub(crate) fn restore_cluster(decision: &mut Decision<'_>, command: &RestoreClus
         RestoreOrder = encode(order).as_slice()
     );
     decision.append_record(Act::ClusterRestore, Rule::C3, Vec::new(), facts);
-    if decision.rules.knows_cluster_histories() {
-        after_restore::skip_serial_numbers(decision.rows, plan.possible_lost_branch_count())?;
-        crate::archive::forks::void_discard_signatures(decision.rows)?;
-    }
-    if decision.rules.tracks_losses() {
-        after_restore::freeze_disposal_and_void_grants(decision, (seq, clock.wall), &row.decided_by[0])?;
-    }
+    after_restore::skip_serial_numbers(decision.rows, plan.possible_lost_branch_count())?;
+    crate::archive::forks::void_discard_signatures(decision.rows)?;
+    after_restore::freeze_disposal_and_void_grants(decision, (seq, clock.wall), &row.decided_by[0])?;
     Ok(seq)
 }
 

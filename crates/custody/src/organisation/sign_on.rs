@@ -296,9 +296,7 @@ pub(crate) fn open_sso_login(decision: &mut Decision<'_>, command: &OpenSsoLogin
     if access::refuse_known_key(decision, &key).is_err() {
         return Err(token_refusal(msg!("sso-token-replayed")).into());
     }
-    if let Some(session) = session
-        && decision.rules.allows_one_login_per_sign_on()
-    {
+    if let Some(session) = session {
         check_session_not_reused(&session, link.spent).map_err(token_refusal)?;
         link.spent = link.spent.max(Some(session.start));
         ACCOUNTS.write(decision.rows, &account, &link);

@@ -34,7 +34,7 @@ const CAUSES: [Act; 5] =
 pub(crate) fn void_decisions_after_command(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let has =
         |acts: &[Act]| decision.records.iter().any(|record| record.refused.is_none() && acts.contains(&record.act));
-    if !decision.rules.ends_all_decisions_by_validity() || !has(&CAUSES) {
+    if !has(&CAUSES) {
         return Ok(());
     }
     if has(&[Act::ClusterRestore]) {

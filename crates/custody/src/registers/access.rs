@@ -107,15 +107,7 @@ pub struct DepartedRow {
 /// The principal whose key this is, where it may do `act`.
 /// Refuses with `UNKNOWN_PRINCIPAL`, `PRINCIPAL_REVOKED` or `ROLE_NOT_ALLOWED`.
 pub fn authorize(rows: &(impl Rows + ?Sized), key: &KeyHash, act: Act) -> Result<PrincipalRow, Stop> {
-    authorize_for_roles(rows, key, act, act.roles())
-}
-
-pub(super) fn authorize_for_roles(
-    rows: &(impl Rows + ?Sized),
-    key: &KeyHash,
-    act: Act,
-    roles: &[Role],
-) -> Result<PrincipalRow, Stop> {
+    let roles = act.roles();
     let principal = identify_principal(rows, key)?;
     if principal.roles.iter().any(|role| roles.contains(role)) {
         Ok(principal)

@@ -11,7 +11,7 @@ use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use strongroom_types::{Reason, Refusal, Rule, msg};
 
 use crate::{
-    base::{check::sha256, context::Signature, rules::Rules},
+    base::{check::sha256, context::Signature},
     registers::signature,
 };
 
@@ -46,15 +46,14 @@ impl VerifiedAssertion<'_> {
 
 /// Verifies a passkey's signature. The caller checks whose key it is, the origin and the text.
 /// Refuses with `PASSKEY_REFUSED`, with the check that failed.
-pub fn verify<'a>(rules: Rules, rp_id: &str, signature: &'a Signature) -> Result<VerifiedAssertion<'a>, Refusal> {
+pub fn verify<'a>(rp_id: &str, signature: &'a Signature) -> Result<VerifiedAssertion<'a>, Refusal> {
     let asserted = signature.passkey.as_deref().ok_or_else(unreadable_refusal)?;
     let authenticator = asserted.authenticator.as_slice();
     let client = asserted.client.as_slice();
     if authenticator.len().max(client.len()) > PART_BYTES_MAX {
         return Err(unreadable_refusal());
     }
-    let read = parse_client_data_by_fixed_prefix(client)
-        .or_else(|| if rules.accepts_https_and_signature_forms() { parse_client_data(client) } else { None });
+    let read = parse_client_data_by_fixed_prefix(client).or_else(|| parse_client_data(client));
     let (challenge, origin) = read.ok_or_else(unreadable_refusal)?;
     let counter = check_authenticator_data(rp_id, authenticator)?;
     if !signature::is_valid_passkey_signature(&[authenticator, &sha256(client)].concat(), signature) {
@@ -84,7 +83,7 @@ fn parse_client_data(client: &[u8]) -> Option<(&str, &str)> {
     is_ours.then_some((data.challenge, data.origin))
 }
 
-/// The same by the limited verification algorithm (5.8.1.2), which is all that rules before version 4 take.
+/// The same by the limited verification algorithm (5.8.1.2).
 fn parse_client_data_by_fixed_prefix(client: &[u8]) -> Option<(&str, &str)> {
     let rest = str::from_utf8(client).ok()?.strip_prefix("{\"type\":\"webauthn.get\",\"challenge\":\"")?;
     let (challenge, rest) = rest.split_once('"')?;

@@ -14,8 +14,7 @@ use crate::{
         clock,
         cluster::{CLUSTER, ClusterRow, newest_first_key},
         context::{CheckedSignature, CommandContext},
-        record::{Actor, Fact, Facts, Record, RecordedActor, Value},
-        rules::Rules,
+        record::{self, Actor, Fact, Facts, Record, RecordedActor, Value},
         step::{DisposalStepRow, RoleStepRow, Stop},
     },
     registers::{
@@ -42,7 +41,6 @@ pub(crate) struct Decision<'a> {
     pub(crate) rows: &'a mut dyn Rows,
     /// Wall time of the command, near the voters' median.
     pub(crate) wall: UnixMillis,
-    pub(crate) rules: Rules,
     pub(crate) ledger: EarlierRecordReader,
     context: &'a CommandContext,
     stamp: RecordedActor,
@@ -91,7 +89,6 @@ impl<'a> Decision<'a> {
             None => None,
         };
         Ok(Self {
-            rules: Rules::read(&*rows)?,
             ledger: |_, _| Ok(None),
             rows,
             wall,
@@ -206,14 +203,9 @@ impl Decision<'_> {
 
     /// The principal that asks, where the table lets it do `act`.
     pub(crate) fn authorize(&self, act: Act) -> Result<PrincipalRow, Stop> {
-        self.authorize_for_roles(act, act.roles())
-    }
-
-    /// The same for an act that had other roles under earlier rules.
-    pub(crate) fn authorize_for_roles(&self, act: Act, roles: &[Role]) -> Result<PrincipalRow, Stop> {
         match (&self.system, &self.context.actor) {
             (Some(system), _) => Ok(system.clone()),
-            (None, Actor::Client(key)) => access::authorize_for_roles(&*self.rows, key, act, roles),
+            (None, Actor::Client(key)) => access::authorize(&*self.rows, key, act),
             (None, Actor::Node(node)) => Err(node_not_allowed_refusal(*node, act).into()),
         }
     }
@@ -359,7 +351,7 @@ impl Decision<'_> {
         mut facts: Facts,
     ) -> RecordSeq {
         let seq = self.next_seq();
-        facts.insert(Fact::Message, self.rules.message_as_fact(&refusal.message));
+        facts.insert(Fact::Message, record::message_as_fact(&refusal.message));
         self.records.push(Record {
             wall: self.wall,
             stamp,
@@ -385,7 +377,7 @@ impl Decision<'_> {
         }
         let mut facts = self.subject.clone();
         facts.extend(self.console_fact());
-        facts.insert(Fact::Message, self.rules.message_as_fact(&refusal.message));
+        facts.insert(Fact::Message, record::message_as_fact(&refusal.message));
         Some(Record {
             wall: self.wall,
             stamp: self.stamp.clone(),

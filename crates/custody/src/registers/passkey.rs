@@ -8,7 +8,6 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
-use crate::base::rules::Rules;
 use crate::{
     base::{check::sha256, cluster::CLUSTER, context::CheckedSignature, step::Stop},
     registers::{
@@ -103,8 +102,7 @@ pub fn check_signature(
         active_owner(rows, &key)?.filter(|owner| assent.act() == Act::LoginOpen.name() || *owner == by.id)
     };
     let person = person.ok_or_else(unknown_passkey_refusal)?;
-    let verified =
-        assertion::verify(Rules::read(rows)?, &console::current_console_list(rows)?.rp_id, &signed.signature)?;
+    let verified = assertion::verify(&console::current_console_list(rows)?.rp_id, &signed.signature)?;
     let principal = match LOGINS.read(rows, caller)? {
         Some(login) => login.console.principal,
         None if by.is_person() => return Err(signature::missing_signature_refusal(assent).into()),

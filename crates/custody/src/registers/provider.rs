@@ -64,7 +64,7 @@ pub struct AccountRow {
     /// Only with this does it log in.
     #[n(3)]
     pub confirmed: Option<RoleStepRow>,
-    /// The latest `auth_time` that has opened a login, by the provider's clock. Since rules version 6.
+    /// The latest `auth_time` that has opened a login, by the provider's clock.
     #[n(4)]
     pub spent: Option<UnixMillis>,
 }

@@ -109,7 +109,7 @@ pub(crate) fn set_time_authority(decision: &mut Decision<'_>, command: &SetTimeA
     if url.is_empty() {
         AUTHORITY.remove(decision.rows, &());
     } else {
-        check_url(decision.rules, &url)?;
+        check_url(&url)?;
         if certificate.len() > CERTIFICATE_BYTES_MAX || certificate.contains("PRIVATE KEY") {
             return Err(Refusal::invalid(msg!("time-stamp-certificate-invalid")).into());
         }

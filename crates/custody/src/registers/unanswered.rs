@@ -12,10 +12,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{
-        rules::Rules,
-        subtable::{Number, Subtable},
-    },
+    base::subtable::{Number, Subtable},
     registers::freeze::{self, FREEZE},
 };
 
@@ -71,7 +68,7 @@ pub fn possible_erasure_refusal(rows: &(impl Rows + ?Sized), sealed: RecordSeq) 
 /// Whether a disk has yet to answer, awaited or not. One that comes late can still show an erasure.
 pub fn is_disk_answer_due(rows: &dyn Rows, disk: DiskId) -> Result<bool, RowError> {
     let restore = FREEZE.read(rows, &())?.map(|freeze| freeze.restore);
-    Ok(Rules::read(rows)?.asks_disks_of_erasures_after_restore() && restore > ANSWERED.read(rows, disk)?)
+    Ok(restore > ANSWERED.read(rows, disk)?)
 }
 
 /// Waits for exactly these disks from now on.

@@ -17,7 +17,6 @@ use strongroom_types::{
 use crate::{
     base::{
         cluster::newest_first_key,
-        rules::Rules,
         step::{DisposalStepRow, RoleStepRow, Stop},
     },
     registers::{
@@ -94,15 +93,12 @@ pub fn why_decision_ended<'a>(
     stage: Stage,
     steps: impl IntoIterator<Item: Into<Step<'a>>>,
 ) -> Result<Option<Ending>, RowError> {
-    let rules = Rules::read(rows)?;
     for step in steps.into_iter().map(Into::into) {
         let Some(signer) = PRINCIPALS.read(rows, step.by)? else { continue };
-        if rules.drops_revoked_persons_signatures() && is_signer_revoked(rows, &signer, stage)? {
+        if is_signer_revoked(rows, &signer, stage)? {
             return Ok(Some(Ending::SignerRevoked(signer.id)));
         }
-        if rules.ends_all_decisions_by_validity()
-            && let Some(ending) = find_signature_doubt(rows, (&signer, step.seq), stage)?
-        {
+        if let Some(ending) = find_signature_doubt(rows, (&signer, step.seq), stage)? {
             return Ok(Some(ending));
         }
     }
@@ -129,8 +125,7 @@ pub(crate) fn refuse_ended_decision<'a>(
 
 /// Whether this person's access has ended, for a step whose record is not known or does not matter.
 pub(crate) fn has_lost_access(rows: &(impl Rows + ?Sized), person: &PrincipalId) -> Result<bool, RowError> {
-    let is_revoked = PRINCIPALS.read(rows, person)?.is_some_and(|row| row.revoked_at.is_some());
-    Ok(is_revoked && Rules::read(rows)?.drops_revoked_persons_signatures())
+    Ok(PRINCIPALS.read(rows, person)?.is_some_and(|row| row.revoked_at.is_some()))
 }
 
 /// A key may have been revoked because it was stolen.

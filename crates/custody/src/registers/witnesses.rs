@@ -14,7 +14,6 @@ use crate::{
     base::{
         check::{check_required_field, sha256},
         record::Fact,
-        rules::Rules,
         step::Stop,
     },
     registers::decision::Decision,
@@ -106,7 +105,7 @@ pub(crate) fn add_or_remove_witness(decision: &mut Decision<'_>, command: &SetWi
     let mut facts = facts!(WitnessKey = &command.key, ReasonGiven = &command.reason);
     // The row of a witness that is removed stays until the next policy is in force.
     if !command.url.is_empty() {
-        check_url(decision.rules, &command.url)?;
+        check_url(&command.url)?;
         let mut witnesses = read_all(&*decision.rows)?;
         let new = WitnessRow { url: String::new(), standing: WitnessStatus::New, seen: 0, seq: decision.next_seq() };
         let row = match witnesses.remove(&command.key) {
@@ -138,9 +137,8 @@ pub(crate) fn record_witness_standing(decision: &mut Decision<'_>, command: &Not
 }
 
 /// Refuses an address that nodes cannot ask, or one with a password: it stands in a record.
-pub(crate) fn check_url(rules: Rules, url: &str) -> Result<(), Refusal> {
-    let secure = if rules.accepts_https_and_signature_forms() { url.strip_prefix("https://") } else { None };
-    let rest = url.strip_prefix("http://").or(secure).unwrap_or_default();
+pub(crate) fn check_url(url: &str) -> Result<(), Refusal> {
+    let rest = url.strip_prefix("http://").or_else(|| url.strip_prefix("https://")).unwrap_or_default();
     let is_plain = rest.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'@');
     if is_plain && (1..=limits::NAME_BYTES_MAX).contains(&rest.len()) {
         return Ok(());

@@ -58,7 +58,7 @@ pub struct ApprovalRow {
     /// How it was said, where it was.
     #[n(6)]
     pub oral: Option<OralApproval>,
-    /// The restrictions that each item had when the approver signed in person, from rules version 7 on.
+    /// The restrictions that each item had when the approver signed in person. Rows of rules before version 7 lack them.
     #[n(7)]
     pub known: Option<Vec<(ItemId, RecordSeq)>>,
 }
@@ -405,9 +405,6 @@ pub(crate) fn refuse_overdue_oral_approval(row: &RequestRow, rule: &ActRule, now
 /// Nobody here knows when a paper was signed or a word was said. So neither counts if a restore or a restriction has come
 /// since the submission.
 fn refuse_if_restored_or_restricted(decision: &Decision<'_>, row: &RequestRow) -> Result<(), Stop> {
-    if !decision.rules.ends_all_decisions_by_validity() {
-        return Ok(());
-    }
     let rows = &*decision.rows;
     let remedy = msg!("hint-approve-in-person-or-resubmit");
     if let Some(freeze) = FREEZE.read(rows, &())?.filter(|freeze| row.submission_seq() < freeze.restore) {
@@ -482,7 +479,7 @@ fn check_signed_form(decision: &Decision<'_>, who: &PrincipalRow, row: &RequestR
     let item = read_sealed(&*decision.rows, form)?;
     require_within_unit(who, &item.description.unit)?;
     refuse_quarantined(form, &item)?;
-    if item.description.derived.is_some() && decision.rules.refuses_wrong_item_as_signed_form() {
+    if item.description.derived.is_some() {
         return Err(Refusal::invalid(msg!("paper-is-derived-item", item = form)).into());
     }
     match PAPER_FORMS.read(&*decision.rows, &form)? {

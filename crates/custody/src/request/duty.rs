@@ -7,7 +7,7 @@ use strongroom_profile::acts::Duty;
 use strongroom_types::{ItemId, Message, Reason, Refusal, RequestId, UnixMillis, msg, rows::Rows};
 
 use crate::{
-    base::{rules::Rules, step::Stop},
+    base::step::Stop,
     field::{activity, deadline, known},
     item::{ItemRow, read_sealed},
     keeping::{case::CASES_BY_ITEM, paper},
@@ -26,10 +26,7 @@ pub(super) fn must_reader_label_item(
     id: ItemId,
     item: &ItemRow,
 ) -> Result<bool, Stop> {
-    if !Rules::read(rows)?.knows_duty_views()
-        || item.description.is_paper_document()
-        || item.description.derived.is_some()
-    {
+    if item.description.is_paper_document() || item.description.derived.is_some() {
         return Ok(false);
     }
     let (_, profile) = newest_profile(rows, &item.retention.profile)?;
@@ -58,9 +55,6 @@ pub(super) fn duty_to_view_at_waiting_request(
     id: RequestId,
     item: ItemId,
 ) -> Result<Option<Duty>, Stop> {
-    if !decision.rules.knows_duty_views() {
-        return Ok(None);
-    }
     let row = request::read(&*decision.rows, id)?;
     let rule = request::act_rule_of_request(&*decision.rows, &row)?;
     if request::status_at(&row, &rule, decision.wall) != RequestStatus::Pending {
@@ -88,8 +82,8 @@ pub(super) fn duty_to_view_at_waiting_request(
 fn may_be_signed_form(decision: &Decision<'_>, row: &RequestRow, id: ItemId) -> Result<bool, Stop> {
     let rows = &*decision.rows;
     let form = read_sealed(&*decision.rows, id)?;
-    if !form.description.is_paper_document() || !decision.rules.refuses_wrong_item_as_signed_form() {
-        return Ok(form.description.is_paper_document());
+    if !form.description.is_paper_document() {
+        return Ok(false);
     }
     let is_of_others = !paper::activities_of_paper(rows, id)?.is_empty()
         || paper::footage_of_paper(rows, id)?.iter().any(|about| !row.items.contains(about));

@@ -29,7 +29,6 @@ use crate::{
     base::{
         check::{all_rows, check_required_field, check_text_length},
         record::{Fact, Facts},
-        rules::Rules,
         step::{RoleStepRow, Stop},
         subtable::{Number, Subtable},
     },
@@ -326,9 +325,7 @@ pub(crate) fn revoke_and_record(
 fn remove_ended_mandates(decision: &mut Decision<'_>, holder: &PrincipalId, row: &mut MandatesRow) {
     let now = decision.wall;
     for ended in row.mandates.extract_if(.., |mandate| mandate.has_ended(now)) {
-        if let Some(step) = ended.confirmed
-            && decision.rules.ends_all_decisions_by_validity()
-        {
+        if let Some(step) = ended.confirmed {
             PAST_CONFIRMATIONS.write(decision.rows, (holder.clone(), ended.seq), &step);
         }
     }
@@ -341,9 +338,6 @@ pub(crate) fn mandate_steps_behind_approvals(
     row: &RequestRow,
 ) -> Result<Vec<(PrincipalId, RecordSeq)>, RowError> {
     let mut steps = Vec::new();
-    if !Rules::read(rows)?.ends_all_decisions_by_validity() {
-        return Ok(steps);
-    }
     for approval in &row.approvals {
         let Some(under) = &approval.mandate else { continue };
         steps.push((under.given_by.clone(), under.mandate));

@@ -242,9 +242,7 @@ pub(crate) fn open_with_plan(decision: &mut Decision<'_>, command: &OpenPackage)
     let seq = decision.append_record(Act::PackageOpen, Rule::C6, session.items.clone(), facts);
     let row = PackagePlanRow { plan: command.plan.clone(), receiver, at: decision.wall, seq, handed_over: None };
     PACKAGE_PLANS.write(decision.rows, &request.id, &row);
-    if decision.rules.drops_package_plan_with_first_item() {
-        index_or_erase_plan(decision.rows, request.id)?;
-    }
+    index_or_erase_plan(decision.rows, request.id)?;
     Ok(seq)
 }
 
@@ -290,9 +288,7 @@ pub(crate) fn record_assembled_package(
         return Err(Refusal::invalid(msg!("package-contents-conflict", package = bag.digest)).into());
     }
     session::check_running(&*decision.rows, command.session, &session)?;
-    if decision.rules.tracks_item_status_and_holder_copies() {
-        session::check_items_still_readable(&*decision.rows, &session, &session.items)?;
-    }
+    session::check_items_still_readable(&*decision.rows, &session, &session.items)?;
     let receiver = stored_plan(&*decision.rows, request.id)?.receiver;
     check_bag_items(bag, &session)?;
     let cluster = decision.read_cluster_row()?;

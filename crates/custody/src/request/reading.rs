@@ -1,14 +1,12 @@
 //! The one decision on whether an item may be read now. The beginning of a session asks it, and so does every read.
 
-mod earlier;
-
 use strongroom_types::{
     ItemId, Reason, RecordSeq, Refusal, Rule, msg,
     rows::{RowError, Rows},
 };
 
 use crate::{
-    base::{rules::Rules, step::Stop},
+    base::step::Stop,
     item::{ItemRow, companion, read_sealed, recording_quarantine_refusal, refuse_quarantined},
     keeping::{
         self, Class,
@@ -34,9 +32,6 @@ pub enum ReadingRight<'a> {
 /// Refuses what the standing of an item does not allow in this way.
 /// Refuses with `DISPOSED`, `REMOVED`, `QUARANTINED`, `RESTRICTED`, `APPROVAL_MISSING`, `GRANT_ENDED` or `WRONG_STATE`.
 pub fn check_readable(rows: &(impl Rows + ?Sized), way: ReadingRight<'_>, id: ItemId) -> Result<(), Stop> {
-    if !Rules::read(rows)?.ends_all_decisions_by_validity() {
-        return earlier::check_readable(rows, way, id);
-    }
     let item = read_sealed(rows, id)?;
     match way {
         // A secret must leave whatever else restricts it. The removal's own approvals were checked by the session.
@@ -61,9 +56,6 @@ pub fn why_unusable(rows: &(impl Rows + ?Sized), row: &RequestRow) -> Result<Opt
     // An inbox asks this of very many requests, most of which nobody has approved yet.
     if row.state == RequestState::Pending && row.approvals.is_empty() {
         return Ok(None);
-    }
-    if !Rules::read(rows)?.ends_all_decisions_by_validity() {
-        return earlier::why_unusable(rows, row);
     }
     let checked = match row.state {
         RequestState::Approved(_) => session::check_grant_people_valid(rows, row).and_then(|()| {

@@ -12,13 +12,11 @@ use strongroom_profile::{
 use strongroom_types::{
     ItemId, Joint, Message, Refusal, Rule, limits, msg,
     rows::{RowError, Rows},
-    unicode,
 };
 
 use crate::{
     base::{
         check::{all_rows, check_text_length},
-        rules::Rules,
         step::Stop,
     },
     field::{
@@ -132,8 +130,7 @@ pub(super) fn automatic_entries(
         let unit = PRINCIPALS.read(rows, &row.requester)?.and_then(|requester| requester.unit);
         entered.of_request.extend(unit.map(|unit| ("applicant_unit".to_owned(), unit.to_string())));
     }
-    let skips_blanks = Rules::read(rows)?.accepts_paper_field_aliases();
-    let is_said = |label: &&LabelValue| !(skips_blanks && label.value.trim().is_empty());
+    let is_said = |label: &&LabelValue| !label.value.trim().is_empty();
     for id in items {
         let Some(item) = ITEMS.read(rows, id)? else { continue };
         let known = recording_field_values(rows, *id, &item)?;
@@ -155,9 +152,7 @@ pub(super) fn register_entries_for_session(
         return Ok(None);
     }
     let mut entered = automatic_entries(rows, row, items)?;
-    if Rules::read(rows)?.fills_register_fields_from_labels() {
-        add_labels_to_entries(rows, &mut entered)?;
-    }
+    add_labels_to_entries(rows, &mut entered)?;
     let forms = entered.of_items.values_mut().chain([&mut entered.of_request]);
     forms.for_each(|fields| fields.retain(|field, _| rule.registered.contains(field)));
     if !["content_viewed", "content_copied"].iter().any(|field| rule.registered.iter().any(|asked| asked == field)) {
@@ -219,33 +214,27 @@ fn recording_field_values(
     // These are labels, too, and have the same values there.
     let mut fields = labels::known_labels(rows, id, item)?;
     fields.retain(|field, _| ["device_no", "officers", "rec_start", "rec_end"].contains(field));
-    let knows_media = Rules::read(rows)?.knows_media_facts();
     let duration = match about.length_ms() {
-        None if knows_media => if about.is_video_or_audio() { labels::UNKNOWN } else { "—" }.to_owned(),
-        known => format_duration(known.unwrap_or(0)),
+        Some(length_ms) => format_duration(length_ms),
+        None if about.is_video_or_audio() => labels::UNKNOWN.to_owned(),
+        None => "—".to_owned(),
     };
     fields.insert("duration", duration);
-    let ending = about.file_name.rsplit_once('.').map(|(_, ending)| unicode::to_uppercase(ending));
+    let ending = about.file_name.rsplit_once('.').map(|(_, ending)| ending.to_uppercase());
     fields.extend(ending.map(|ending| ("format", ending)));
     let device = DEVICES.read(rows, &about.device)?;
     fields.extend(device.map(|device| ("brand_model", device.brand_model)));
-    let current = if knows_media {
-        shared::current_activities(rows, id, item)?.into_iter().next()
-    } else {
-        about.activity.clone()
-    };
+    let current = shared::current_activities(rows, id, item)?.into_iter().next();
     let activity = current.as_ref().map(|activity| ACTIVITIES.read(rows, activity)).transpose()?.flatten();
-    let holder =
-        if Rules::read(rows)?.attributes_by_device_register() { activity::item_times(rows, id)?.user } else { None };
+    let holder = activity::item_times(rows, id)?.user;
     let holder = holder
         .map(|user| format!("{user}{}", if activity::is_item_disowned_by(item, &user) { DISOWNED_NOTE } else { "" }));
-    let guesses_no_recorder = Rules::read(rows)?.reports_unknown_recorder();
     let present = activity.iter().flat_map(|activity| &activity.officers).map(|officer| officer.name.as_str());
     let by_activity = match present.collect::<Vec<_>>().as_slice() {
         [] => None,
+        [only] => Some((*only).to_owned()),
         // An activity does not say which of its officers held the camera.
-        all @ [_, _, ..] if guesses_no_recorder => Some(format!("未登记（在场：{}）", all.join("、"))),
-        [first, ..] => Some((*first).to_owned()),
+        all => Some(format!("未登记（在场：{}）", all.join("、"))),
     };
     fields.extend(holder.or(by_activity).map(|name| (RECORDER, name)));
     fields.extend(activity.map(|activity| ("place", activity.place)));
@@ -322,10 +311,8 @@ pub(crate) fn refuse_automatic_fields(
     given: &BTreeMap<String, String>,
 ) -> Result<(), Stop> {
     let mut known = automatic_field_names(rows, row)?;
-    // Earlier releases did not know the camera's holder, and asked for this field. The register shows both names.
-    if Rules::read(rows)?.attributes_by_device_register() {
-        known.remove(RECORDER);
-    }
+    // People may enter a recorder beside the camera's holder. The register shows both names.
+    known.remove(RECORDER);
     let is_fixed = |name: &&String| known.contains(*name) && !UNLESS_SAID.contains(&name.as_str());
     let Some(name) = given.keys().find(is_fixed) else { return Ok(()) };
     let message = msg!("use-register-field-automatic", field = Message::quoted(name));
@@ -380,7 +367,7 @@ pub(crate) fn place_hold_on_handed_out_items(
     session: &SessionRow,
 ) -> Result<(), Stop> {
     let said = |name: &str| [&session.registered, &request.fields].into_iter().find_map(|form| form.get(name)).cloned();
-    let authority = receiver_name(decision.rules, request, &session.registered);
+    let authority = receiver_name(request, &session.registered);
     // One hold for each request. If its release was asked for already, later footage gets a new hold: that release was not about it.
     for number in 1_u32.. {
         let name = if number == 1 { request.id.to_string() } else { format!("{}.{number}", request.id) };
@@ -402,16 +389,9 @@ pub(crate) fn place_hold_on_handed_out_items(
 
 /// Who got what a session handed out, as its request or its entry in the register names them.
 #[must_use]
-pub fn receiver_name(
-    rules: crate::base::rules::Rules,
-    request: &RequestRow,
-    registered: &BTreeMap<String, String>,
-) -> Option<String> {
+pub fn receiver_name(request: &RequestRow, registered: &BTreeMap<String, String>) -> Option<String> {
     let said = |name: &str| [registered, &request.fields].into_iter().find_map(|form| form.get(name));
     let receivers = ["receiving_org", "viewer_org", "viewer_dept", "applicant_unit", RECIPIENT_KIND];
     let approved = ["receiving_org", "recipient"].into_iter().find_map(|name| request.fields.get(name));
-    match approved {
-        Some(approved) if rules.hold_names_approved_receiver() => Some(approved.clone()),
-        _ => receivers.into_iter().find_map(said).cloned(),
-    }
+    approved.or_else(|| receivers.into_iter().find_map(said)).cloned()
 }

@@ -94,14 +94,14 @@ pub struct RequestRow {
     /// A signed form that waits for its attestation.
     #[n(12)]
     pub paper: Option<PaperRow>,
-    /// The restrictions that each item had at the submission, from rules version 7 on.
+    /// The restrictions that each item had at the submission. Rows of rules before version 7 lack them.
     #[n(13)]
     pub known: Option<Vec<(ItemId, RecordSeq)>>,
-    /// Whether each item has the uses of the profile. So it is for a viewing that was asked for from rules version 7 on.
+    /// Whether each item has the uses of the profile. So it is for a viewing, except in rows of rules before version 7.
     #[n(14)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub has_uses_per_item: bool,
-    /// Executors' views of masked copies, from rules version 7 on. They are no steps, since they use nothing up.
+    /// Executors' views of masked copies. They are no steps, since they use nothing up.
     #[n(15)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub checks: Vec<RequestHistoryEntry>,

@@ -16,7 +16,6 @@ use crate::{
     base::{
         clock,
         record::Fact,
-        rules::Rules,
         step::{DisposalStepRow, Stop},
     },
     disposal::removal,
@@ -120,7 +119,7 @@ pub struct SessionRow {
     /// The grant whose masked copy its executor checks before handing it out.
     #[n(11)]
     pub checking: Option<RequestId>,
-    /// Whether the reader is to label the item, from rules version 7 on. That view goes on when the labels are saved.
+    /// Whether the reader is to label the item. That view goes on when the labels are saved.
     #[n(12)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub is_labelling: bool,
@@ -245,7 +244,7 @@ pub(super) fn check_items_still_readable(
         (None, None, None) => ReadingRight::Standing,
     };
     items.iter().try_for_each(|item| reading::check_readable(rows, way, *item))?;
-    if row.removal.is_some() || !Rules::read(rows)?.ends_all_decisions_by_validity() {
+    if row.removal.is_some() {
         return Ok(());
     }
     match items.iter().try_for_each(|item| begin::recheck_session_right(rows, row, *item)) {

@@ -38,10 +38,8 @@ pub fn last_viewed_at(
 }
 
 pub(super) fn note_view(decision: &mut Decision<'_>, view: &SessionRow) {
-    if decision.rules.remembers_views() {
-        for item in &view.items {
-            VIEWED.write(decision.rows, (*item, view.principal.clone()), &decision.wall);
-        }
+    for item in &view.items {
+        VIEWED.write(decision.rows, (*item, view.principal.clone()), &decision.wall);
     }
 }
 
@@ -52,7 +50,7 @@ pub(super) fn require_approver_saw_masked_copies(
     approver: &PrincipalId,
     row: &RequestRow,
 ) -> Result<(), Stop> {
-    if !decision.rules.remembers_views() || row.act == RequestAct::View {
+    if row.act == RequestAct::View {
         return Ok(());
     }
     let rows = &*decision.rows;
@@ -77,10 +75,7 @@ pub(super) fn must_executor_view_masked_copy(
     id: ItemId,
 ) -> Result<bool, RowError> {
     let rows = &*decision.rows;
-    if !decision.rules.remembers_views()
-        || row.act == RequestAct::View
-        || !ITEMS.read(rows, &id)?.is_some_and(|item| is_masked(&item))
-    {
+    if row.act == RequestAct::View || !ITEMS.read(rows, &id)?.is_some_and(|item| is_masked(&item)) {
         return Ok(false);
     }
     for approval in &row.approvals {

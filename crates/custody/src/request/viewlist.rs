@@ -129,9 +129,7 @@ pub(crate) fn assign_to_viewer(decision: &mut Decision<'_>, command: &GiveList) 
         LISTED.write(decision.rows, &(row.viewer.clone(), *item, newest_first_key(seq.0)), &());
     }
     VIEW_LISTS.write(decision.rows, &(row.viewer.clone(), newest_first_key(seq.0)), &row);
-    if decision.rules.tracks_item_status_and_holder_copies() {
-        asked::update_viewing_list_index(decision.rows, &row.items, seq, Some(row.until));
-    }
+    asked::update_viewing_list_index(decision.rows, &row.items, seq, Some(row.until));
     let facts = facts!(..list_facts(&row), ValidUntil = row.until);
     decision.append_record(Act::ListGive, &rule, row.items.clone(), facts);
     Ok(seq)
@@ -167,9 +165,7 @@ pub(crate) fn close_and_record(
     let seq = decision.append_record(Act::ListClose, Rule::C5, row.items.clone(), facts);
     row.closed = Some(ListClosed { by, at: decision.wall, result: result.to_owned(), seq });
     VIEW_LISTS.write(decision.rows, &(row.viewer.clone(), newest_first_key(row.seq.0)), &row);
-    if decision.rules.tracks_item_status_and_holder_copies() {
-        asked::update_viewing_list_index(decision.rows, &row.items, row.seq, None);
-    }
+    asked::update_viewing_list_index(decision.rows, &row.items, row.seq, None);
     seq
 }
 

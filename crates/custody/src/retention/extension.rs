@@ -18,10 +18,8 @@ pub use crate::keeping::ExtendItem;
 pub(crate) fn extend_item_retention(decision: &mut Decision<'_>, command: &ExtendItem) -> Result<RecordSeq, Stop> {
     let (by, item, mut row) = keeping::authorize_and_read_item(decision, Act::ItemExtend, command.item)?;
     check_required_field(msg!("the-reason"), &command.reason, Rule::C1)?;
-    let mut terms = ReasonsToKeep::load(&*decision.rows)?.terms_and_holds(command.item, &item)?;
-    if decision.rules.lets_later_acts_beat_corrections() {
-        terms = terms_not_being_corrected(&*decision.rows, command.item, terms)?;
-    }
+    let terms = ReasonsToKeep::load(&*decision.rows)?.terms_and_holds(command.item, &item)?;
+    let terms = terms_not_being_corrected(&*decision.rows, command.item, terms)?;
     let dated = terms.into_iter().filter_map(|kept| kept.until).max();
     if let Some(latest) = dated.filter(|latest| command.until <= *latest) {
         refuse!(

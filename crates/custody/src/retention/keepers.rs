@@ -1,8 +1,6 @@
 //! Gathers all reasons to keep an item: its own, those of its recording, and those of the footage that a paper is
 //! about.
 
-mod earlier;
-
 use std::{
     cell::RefCell,
     collections::{BTreeMap, BTreeSet},
@@ -16,7 +14,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{clock, names, rules::Rules, step::Stop},
+    base::{clock, names, step::Stop},
     item::{
         ITEMS, ItemRow,
         recording::{MemberRelation, Recording},
@@ -41,7 +39,6 @@ const REMEMBERED_MAX: usize = 4096;
 /// so use one value for a whole list or batch.
 pub struct ReasonsToKeep<'a, R: ?Sized> {
     rows: &'a R,
-    rules: Rules,
     t: UnixMillis,
     now: UnixMillis,
     selector: QueryMatcher,
@@ -60,7 +57,6 @@ impl<'a, R: Rows + ?Sized> ReasonsToKeep<'a, R> {
         let clock = clock::read(rows)?;
         Ok(Self {
             rows,
-            rules: Rules::read(rows)?,
             t: clock.t,
             // Take the earlier clock, so that one clock that runs ahead expires nothing.
             now: clock.t.min(clock.wall),
@@ -75,11 +71,7 @@ impl<'a, R: Rows + ?Sized> ReasonsToKeep<'a, R> {
     /// Everything that keeps an item: first its own reasons, beginning with the floor. Terms that have ended are listed
     /// too.
     pub fn for_item(&self, id: ItemId, item: &ItemRow) -> Result<Vec<KeptUntil>, RowError> {
-        let mut kept = if self.rules.protects_rest_of_removed_recording() {
-            self.reasons_across_recording(id, item)?
-        } else {
-            self.legacy_reasons_for_item(id, item)?
-        };
+        let mut kept = self.reasons_across_recording(id, item)?;
         // A question that has lapsed is dropped, while a term that has ended still explains the item's retention.
         let has_lapsed = |one: &KeptUntil| one.is_open_question() && one.until.is_some_and(|until| until <= self.now);
         kept.retain(|one| !has_lapsed(one));
@@ -115,11 +107,7 @@ impl<'a, R: Rows + ?Sized> ReasonsToKeep<'a, R> {
     /// An item's own terms and holds and, for a paper, the strongest reason that keeps its footage.
     pub(super) fn terms_and_holds(&self, id: ItemId, item: &ItemRow) -> Result<Vec<KeptUntil>, RowError> {
         let own = |id, item: &ItemRow| {
-            let all = match self.rules.protects_rest_of_removed_recording() {
-                true => self.reasons_of_stored_item(id, item)?,
-                false => self.legacy_own_reasons(id, item, true)?,
-            };
-            Ok(all.into_iter().filter(|one| !one.is_open_question()))
+            Ok(self.reasons_of_stored_item(id, item)?.into_iter().filter(|one| !one.is_open_question()))
         };
         let mut longest = None::<KeptUntil>;
         for footage in self.footage_of_papers([id])? {

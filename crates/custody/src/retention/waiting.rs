@@ -12,7 +12,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{cluster::newest_first_key, rules::Rules, scan},
+    base::{cluster::newest_first_key, scan},
     field::{
         long_term, mark,
         matter::{self, DOUBTS, MATTERS},
@@ -27,7 +27,6 @@ use crate::{
         case::{BindingRow, CaseRow},
         correction::{self, CorrectionEffect, Mistake},
     },
-    registers::validity,
     retention::{KeptUntil, ReasonToKeep},
 };
 
@@ -54,8 +53,8 @@ pub enum OpenQuestion {
     Correction(CorrectionId),
     /// The removal or the clearing of a suspected secret.
     Secret,
-    /// Its result in an inspection, and the name that a refusal has for that.
-    Inspection(InspectionId, String),
+    /// Its result in an inspection.
+    Inspection(InspectionId),
     /// The search for its film, after an upgrade.
     Tie,
 }
@@ -97,7 +96,7 @@ pub(super) fn request_and_list_reasons(rows: &(impl Rows + ?Sized), id: ItemId) 
     Ok(lists.chain(requests).rev().map(|(kept, until)| KeptUntil { until: Some(until), ..kept }).collect())
 }
 
-/// The questions about a stored item itself that keep it from rules version 6 on.
+/// The questions about a stored item itself that keep it.
 pub(super) fn questions_of_item(
     rows: &(impl Rows + ?Sized),
     id: ItemId,
@@ -121,8 +120,7 @@ pub(super) fn questions_of_item(
     }
     for (of, seq, until) in inspections {
         if inspection::read_item_results(rows, of, id)?.is_empty() {
-            let question = OpenQuestion::Inspection(of, of.name_in_refusals(Rules::read(rows)?));
-            kept.push(KeptUntil { until, ..question.into_reason(id, seq) });
+            kept.push(KeptUntil { until, ..OpenQuestion::Inspection(of).into_reason(id, seq) });
         }
     }
     Ok(kept)
@@ -154,14 +152,7 @@ pub(super) fn questions_of_activities_and_cases(
             continue;
         };
         let Mistake::Archive(_, _, right) = row.mistake else { continue };
-        if !archived.ends_earlier_than(right) {
-            continue;
-        }
-        // Earlier rules ignored a correction that nobody had approved when its proposer lost access.
-        let still_counts = row.approved.is_some()
-            || Rules::read(rows)?.ends_all_decisions_by_validity()
-            || !validity::has_lost_access(rows, &row.proposed.by)?;
-        if still_counts {
+        if archived.ends_earlier_than(right) {
             let question = OpenQuestion::Correction(row.id).into_reason(id, row.proposed.seq);
             kept.push(KeptUntil { until: archived.term_end_if_archived_as(right), ..question });
         }
@@ -201,8 +192,8 @@ impl OpenQuestion {
                 (Rule::B10, msg!("item-awaits-secrecy", item, record = seq), msg!("hint-remove-or-clear-secret"))
             }
             Self::Tie => (Rule::C4, msg!("item-awaits-tie", item), msg!("hint-wait-for-catch-up")),
-            Self::Inspection(_, inspection) => {
-                let message = msg!("item-awaits-inspection", item, inspection);
+            Self::Inspection(of) => {
+                let message = msg!("item-awaits-inspection", item, inspection = of.to_string());
                 (Rule::C7, message, msg!("hint-enter-inspection-result"))
             }
         };

@@ -59,7 +59,7 @@ impl SearchEntry {
         item: &ItemRow,
         times: &ItemTimesRow,
     ) -> Result<Self, RowError> {
-        if crate::item::derived::protection_source_item(rows, &item.description)?.is_some()
+        if crate::item::derived::protection_source_item(&item.description).is_some()
             || keeping::KEEPING.read(rows, &id)?.is_some()
             || item.description.is_from_old_store()
             || matter::has_any_system_posted(rows)?

@@ -111,15 +111,10 @@ pub(super) fn notify_of_wrong_bindings(
     }
     let Matter { activity, unit, .. } = &row.matter;
     let facts = facts!(Finding = BINDING_TO_CORRECT, Activity = activity, Case = &case.id);
-    if decision.rules.tags_activities_by_officer_card() {
-        // Each binding takes a correction of its own.
-        for item in bound {
-            notice_list::add_case_binding_notice(decision, unit, BINDING_TO_CORRECT, (activity, item, &case.id))?;
-            decision.append_record(Act::MatterDoubt, Rule::B10, vec![item], facts.clone());
-        }
-    } else if !bound.is_empty() {
-        notice_list::add_notice(decision, unit, BINDING_TO_CORRECT, Some(activity), None)?;
-        decision.append_record(Act::MatterDoubt, Rule::B10, bound, facts);
+    // Each binding takes a correction of its own.
+    for item in bound {
+        notice_list::add_case_binding_notice(decision, unit, BINDING_TO_CORRECT, (activity, item, &case.id))?;
+        decision.append_record(Act::MatterDoubt, Rule::B10, vec![item], facts.clone());
     }
     Ok(())
 }

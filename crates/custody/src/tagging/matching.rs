@@ -14,7 +14,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::{clock, rules::Rules, scan, step::Stop, stored_key},
+    base::{clock, scan, step::Stop, stored_key},
     field::{
         activity::{self, ACTIVITIES, row::ItemTimesRow},
         activity_rules::{self, AttachItem},
@@ -66,7 +66,7 @@ struct Recording {
 /// Tags a recording, or leaves it to its officer. It never refuses the command that it follows.
 pub(super) fn match_recording(decision: &mut Decision<'_>, id: ItemId) -> Result<(), Stop> {
     let item = ITEMS.read(&*decision.rows, &id)?;
-    let Some(item) = item.filter(|item| is_taggable_recording(decision.rules, item)) else { return Ok(()) };
+    let Some(item) = item.filter(is_taggable_recording) else { return Ok(()) };
     let key = (item.description.unit.clone(), id);
     let (placed, tagged) = placed_and_tagged_matters(&*decision.rows, id, &item)?;
     let matters = [&placed[..], &tagged].concat();
@@ -76,9 +76,7 @@ pub(super) fn match_recording(decision: &mut Decision<'_>, id: ItemId) -> Result
     } else {
         tag_explicit_matters(decision, id, placed, tagged)?
     };
-    if decision.rules.tags_activities_by_officer_card() {
-        matters.iter().try_for_each(|row| replace_withdrawn_labels(decision, id, row))?;
-    }
+    matters.iter().try_for_each(|row| replace_withdrawn_labels(decision, id, row))?;
     match (doubt, DOUBTS.read(&*decision.rows, &key)?) {
         (None, None) => {}
         (None, Some(_)) => DOUBTS.remove(decision.rows, &key),
@@ -447,16 +445,11 @@ pub(super) fn read_matter(rows: &dyn Rows, activity: &ActivityId) -> Result<Matt
 }
 
 /// A companion follows its film, whether its sender or its name calls it one.
-fn is_taggable_recording(rules: Rules, item: &ItemRow) -> bool {
+fn is_taggable_recording(item: &ItemRow) -> bool {
     let about = &item.description;
-    let is_companion = if rules.ties_companions_by_every_name() {
-        crate::item::ending::is_companion_by_sender_or_name(item)
-    } else {
-        about.is_companion()
-    };
     !(about.device.is_desk()
         || about.is_paper_document()
-        || is_companion
+        || crate::item::ending::is_companion_by_sender_or_name(item)
         || about.is_from_old_store()
         || item.quarantined)
 }

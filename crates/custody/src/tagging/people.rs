@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, ops::Bound};
 use strongroom_types::{
     Cite, Message, PrincipalId, UnixMillis, limits, msg,
     rows::{RowError, Rows},
-    text::{self, fold_lookalikes},
+    text::fold_lookalikes,
     time::DAY_MS,
 };
 
@@ -13,7 +13,6 @@ use crate::{
     base::{
         check::check_text_length,
         names,
-        rules::Rules,
         step::Stop,
         subtable::{Number, Subtable},
     },
@@ -37,36 +36,24 @@ const CARD_IN_USE_MS: i64 = 90 * DAY_MS;
 
 pub(super) type People = Vec<(PrincipalId, OfficerMatch)>;
 
-/// The registered cards, read once for a command. None under rules that go by names.
-pub(super) struct Cards(Option<CardHolders>);
-
-impl Cards {
-    pub(super) fn read(rows: &dyn Rows, rules: Rules) -> Result<Self, RowError> {
-        rules.tags_activities_by_officer_card().then(|| cards::holders_by_card_number(rows)).transpose().map(Self)
-    }
-
-    /// Each officer once, as registered, and what [`MatterRow::people`] holds.
-    pub(super) fn resolve_officers(
-        &self,
-        rows: &dyn Rows,
-        said: &Matter,
-    ) -> Result<(Vec<Officer>, Option<People>), Stop> {
-        let mut officers = Vec::new();
-        let mut people = People::new();
-        for one in &said.officers {
-            check_text_length(msg!("the-officer-name"), &one.name)?;
-            check_text_length(msg!("the-officer-certificate-number"), &one.certificate)?;
-            let (officer, meant) = match &self.0 {
-                Some(cards) => match_by_card(rows, cards, one, said.start)?,
-                None => (match_by_name(rows, one)?, People::new()),
-            };
-            if !officers.contains(&officer) {
-                officers.push(officer);
-                people.extend(meant);
-            }
+/// Each officer once, as registered, and what [`MatterRow::people`] holds.
+pub(super) fn resolve_officers(
+    rows: &dyn Rows,
+    cards: &CardHolders,
+    said: &Matter,
+) -> Result<(Vec<Officer>, People), Stop> {
+    let mut officers = Vec::new();
+    let mut people = People::new();
+    for one in &said.officers {
+        check_text_length(msg!("the-officer-name"), &one.name)?;
+        check_text_length(msg!("the-officer-certificate-number"), &one.certificate)?;
+        let (officer, meant) = match_by_card(rows, cards, one, said.start)?;
+        if !officers.contains(&officer) {
+            officers.push(officer);
+            people.extend(meant);
         }
-        Ok((officers, self.0.is_some().then_some(people)))
     }
+    Ok((officers, people))
 }
 
 /// The people whose recordings a matter may have.
@@ -211,28 +198,4 @@ fn serving_people_with_cards(
 
 fn registered_officer_name(rows: &dyn Rows, said: &Officer) -> Result<Option<PrincipalId>, RowError> {
     said.name.parse().ok().map(|id: PrincipalId| names::registered_spelling(rows, &PRINCIPALS, &id)).transpose()
-}
-
-/// The rule of version 5: the name decides, and a registered card must agree.
-fn match_by_name(rows: &dyn Rows, said: &Officer) -> Result<Officer, Stop> {
-    let id = registered_officer_name(rows, said)?;
-    let card = id.as_ref().map(|id| OFFICER_NUMBERS.read(rows, id)).transpose()?.flatten();
-    let name = id.map_or_else(|| said.name.clone(), |id| id.to_string());
-    let given = said.certificate.trim();
-    match card {
-        Some(card) if given.is_empty() || text::are_lookalikes(&card, given) => Ok(Officer { name, certificate: card }),
-        Some(_) => {
-            let message = msg!("matter-officer-card-differs", name, card = Message::quoted(given));
-            refuse!(InvalidArgument, Cite::NONE, message, msg!("hint-matter-officer-names"))
-        }
-        None if given.is_empty() => {
-            refuse!(
-                FieldMissing,
-                Cite::NONE,
-                msg!("matter-officer-card-unknown", name),
-                msg!("hint-matter-officer-names")
-            )
-        }
-        None => Ok(Officer { name, certificate: given.to_owned() }),
-    }
 }

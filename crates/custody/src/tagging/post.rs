@@ -31,6 +31,7 @@ use crate::{
     },
     item::{DEVICE_TIME_MIN, bytes},
     keeping::case::{self, CASES},
+    organisation::cards::{self, CardHolders},
     registers::{
         access::{PrincipalRow, require_within_unit},
         decision::Decision,
@@ -41,7 +42,7 @@ use crate::{
     tagging::{
         self, doubts,
         matching::{self, MARGIN_MS, MATTER_MS_MAX},
-        people::{self, Cards, People},
+        people::{self, People},
     },
 };
 
@@ -88,7 +89,7 @@ pub(crate) fn post_matters(decision: &mut Decision<'_>, command: &PostMatters) -
     if !filing::is_index_complete(&*decision.rows)? {
         return Err(bytes::catching_up_refusal().into());
     }
-    let cards = Cards::read(&*decision.rows, decision.rules)?;
+    let cards = cards::holders_by_card_number(&*decision.rows)?;
     let mut changed = 0;
     let mut touched = Vec::new();
     for (number, matter) in (1_u32..).zip(&command.matters) {
@@ -135,7 +136,7 @@ pub fn dry_run_posting(
     let mut rows = Overlay::new(rows);
     let context = CommandContext { actor: Actor::Client(system.key), wall, next_seq, signed: None };
     let mut decision = Decision::new_without_subject(&mut rows, &context, Act::MatterPost)?;
-    let cards = Cards::read(&*decision.rows, decision.rules)?;
+    let cards = cards::holders_by_card_number(&*decision.rows)?;
     let mut outcomes = Vec::new();
     for said in matters {
         outcomes.push(decision.run_as_external_system(system, |decision| {
@@ -194,7 +195,7 @@ fn check_matter_list(matters: &[Matter]) -> Result<(), Refusal> {
 fn apply_posted_matter(
     decision: &mut Decision<'_>,
     system: &PrincipalRow,
-    cards: &Cards,
+    cards: &CardHolders,
     said: &Matter,
 ) -> Result<Vec<MatterRow>, Stop> {
     let (mut matter, people) = normalise_matter(&*decision.rows, system, cards, said)?;
@@ -234,6 +235,7 @@ fn apply_posted_matter(
     }
     UNSETTLED.write(decision.rows, &(system.id.clone(), seq), &matter.activity);
     let posted_at = clock::read(&*decision.rows)?.t;
+    let people = Some(people);
     let row = MatterRow { matter, system: system.id.clone(), seq, posted_at, is_settled: false, case_opened, people };
     for key in officer_index_keys(&*decision.rows, &row)? {
         MATTERS_BY_OFFICER.write(decision.rows, &key, &row.matter.activity);
@@ -247,9 +249,9 @@ fn apply_posted_matter(
 fn normalise_matter(
     rows: &dyn Rows,
     system: &PrincipalRow,
-    cards: &Cards,
+    cards: &CardHolders,
     said: &Matter,
-) -> Result<(Matter, Option<People>), Stop> {
+) -> Result<(Matter, People), Stop> {
     let unit = unit::read_live_or_ended(rows, &names::registered_spelling(rows, &UNITS, &said.unit)?)?.id;
     require_within_unit(system, &unit)?;
     if said.start < DEVICE_TIME_MIN {
@@ -298,7 +300,7 @@ fn normalise_matter(
     }
     check_text_length(msg!("the-activity-kind"), &said.kind)?;
     let case = said.case.as_ref().map(|number| names::registered_spelling(rows, &CASES, number));
-    let (officers, people) = cards.resolve_officers(rows, said)?;
+    let (officers, people) = people::resolve_officers(rows, cards, said)?;
     let matter = Matter {
         activity: names::registered_spelling(rows, &ACTIVITIES, &said.activity)?,
         kind: if words::looks_like_code(&said.kind) {
@@ -312,7 +314,7 @@ fn normalise_matter(
         labels,
         ..said.clone()
     };
-    if people::people_of_matter(rows, &matter, people.as_ref())?.is_empty() {
+    if people.is_empty() {
         refuse!(NotFound, Cite::NONE, msg!("matter-without-registered-officer"), msg!("hint-matter-officer-names"));
     }
     Ok((matter, people))

@@ -6,7 +6,7 @@ use strongroom_custody::{
     base::{
         check::sha256,
         cluster::ClusterRow,
-        rules::{Rules, VERSION},
+        rules::{CURRENT, VERSION},
     },
     command::{AddDevice, AddUnit, AnswerOffer, CreateCluster, OfferDevice, OpenCase, OpenTakeover, RegisterPrincipal},
     field::device::row::Way,
@@ -60,10 +60,10 @@ pub(crate) const LIST_VIEWERS: [&str; 2] = ["legal", "legal-2"];
 pub(crate) const RESTORERS: [(&str, Role); 2] = [("restorer", Role::Security), ("operator", Role::Ops)];
 
 /// Half a day after two officers were given their cameras.
-pub(crate) fn world_with_cameras_issued(rules: Rules) -> World {
+pub(crate) fn world_with_cameras_issued() -> World {
     let mut world = World::empty();
     world.apply_or_panic(&Step::sent_by_node(Box::new(create_cluster_command())));
-    VERSION.write(&mut world.rows, &(), &rules.0);
+    VERSION.write(&mut world.rows, &(), &CURRENT);
     world.advance_clock(HOUR);
     for recording in &Recording::ALL[..2] {
         world.apply_or_panic(&Step::new("custodian", add_camera_command(*recording)));

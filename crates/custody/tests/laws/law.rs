@@ -1,15 +1,15 @@
 //! The nine laws. A check runs after every accepted command, and an experiment now and then, in forks of the world.
 
-pub(crate) mod adding;
-pub(crate) mod content;
-pub(crate) mod ending;
-pub(crate) mod found;
-pub(crate) mod lifting;
+mod adding;
+mod content;
+mod ending;
+mod found;
+mod lifting;
 mod order;
-pub(crate) mod proposals;
-pub(crate) mod roads;
+mod proposals;
+mod roads;
 mod saying;
-pub(crate) mod upgrade;
+mod upgrade;
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,6 @@ pub(crate) const EXPERIMENTS: &[Experiment] = &[
     order::check_commands_commute,
     order::check_commands_commute,
     roads::compare_upload_routes,
-    upgrade::check_upgrade_to_newest,
     proposals::check_withdrawal_undoes_proposal,
     lifting::check_add_then_lift_changes_nothing,
     content::check_outsider_access,

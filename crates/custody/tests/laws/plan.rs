@@ -145,7 +145,6 @@ pub(crate) fn moves_for_seed(seed: u64) -> Vec<Move> {
         deeds.extend((0..dice.number_below(12)).map(|_| (Deed::Send(dice.pick(&names)), dice.pick(&recordings))));
         deeds.push((Deed::Try(dice.pick(law::EXPERIMENTS)), focus));
     }
-    deeds.push((Deed::Try(law::upgrade::check_upgrade_to_newest), recordings[0]));
     let numbers = (1..).map(|index: u16| index * Lot::HANDS_MAX);
     let with_lot = |((deed, focus), number)| Move { deed, lot: Lot { dice: Dice(dice.next_u64()), focus, number } };
     deeds.into_iter().zip(numbers).map(with_lot).collect()

@@ -9,7 +9,7 @@ use crate::{
 };
 
 macro_rules! names {
-    ($($_number:tt $name:ident $_module:tt $_rule:ident $_boxed:tt $_since:tt $([$($_column:tt)*])*;)*) => {
+    ($($_number:tt $name:ident $_module:tt $_rule:ident $_boxed:tt $([$($_column:tt)*])*;)*) => {
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         #[allow(clippy::enum_variant_names, reason = "the variants are the names of the commands")]
         pub(crate) enum Name {$($name),*}

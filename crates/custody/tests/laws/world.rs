@@ -8,7 +8,6 @@ use strongroom_custody::{
     base::{
         clock::{self, ClockReading},
         context::{CheckedSignature, Signature},
-        rules::Rules,
         step::Stop,
     },
     command::{AdvanceClock, Tick},
@@ -17,7 +16,7 @@ use strongroom_custody::{
     search::{self, PageRequest, Query, card::SearchEntry},
 };
 use strongroom_types::{
-    Message, RecordSeq, Refusal, UnixMillis,
+    RecordSeq, UnixMillis,
     rows::{Key, Table},
 };
 
@@ -90,10 +89,6 @@ impl World {
 
     /// The machines' clocks stand still, and time passes only as in a trial. A tick follows that or a leave at once.
     pub(crate) fn apply(&mut self, step: &Step) -> Applied {
-        // The machine refuses this before it asks custody.
-        if step.command.first_rules().0 > Rules::read(&self.rows).expect("reads").0 {
-            return Applied { outcome: Err(Refusal::invalid(Message::none())), records: Vec::new() };
-        }
         let (actor, seq) = (step.by.map_or(Actor::Node(NODE), |name| Actor::Client(key_hash_of(name))), self.next_seq);
         let signature = Signature { public_key: vec![1].into(), value: vec![2].into(), at: START, passkey: None };
         let signed = Some(CheckedSignature { key: parse_id(&format!("k{}", seq.0)), signature });

@@ -5,7 +5,6 @@ pub(crate) mod corrected;
 
 use strongroom_custody::{
     Answer, Command, Fact,
-    base::rules::{Rules, VERSION},
     command::{
         CommitProgress, CorrectItem, DisownDecision, MoveDevice, RefileItems, RegisterPrincipal, RestrictItem,
         ResumeUpload, Seal, SealOriginal,
@@ -17,7 +16,6 @@ use strongroom_custody::{
         quota::{ACCOUNTS, QuotaHolder},
     },
     keeping::{self, RestrictionKind},
-    organisation::unit_change::{MovedThing, SuccessorAssignment, UnitChange},
     retention,
 };
 use strongroom_profile::inbox::Kind;
@@ -34,7 +32,7 @@ use crate::{
         small_original_seal,
     },
     holds::hold_on_query,
-    inboxes, stations, units,
+    inboxes, stations,
 };
 
 fn cluster_with_unit_staff() -> Cluster {
@@ -127,14 +125,6 @@ fn stored_bytes_of_both_units(cluster: &Cluster) -> [u64; 2] {
 
 fn notified_units(cluster: &Cluster) -> Vec<String> {
     NOTICES.scan(&cluster.rows, &(), None, 9).expect("reads").iter().map(|(_, row)| row.unit.to_string()).collect()
-}
-
-fn cluster_upgraded_from_v5(before: impl FnOnce(&mut Cluster)) -> Cluster {
-    let mut cluster = cluster_with_unit_staff();
-    VERSION.write(&mut cluster.rows, &(), &5);
-    before(&mut cluster);
-    VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
-    cluster
 }
 
 #[test]
@@ -265,13 +255,11 @@ fn a_camera_moves_only_by_its_custodian_and_not_away_from_its_holder() {
     }
 }
 
+/// U1 was merged into U4, or split so that its camera went there.
 #[test]
 fn a_merger_and_a_split_under_earlier_rules_count_as_moves() {
-    let moved = vec![SuccessorAssignment { what: MovedThing::Device(parse_id("D1")), to: parse_id("U4") }];
-    for change in
-        [units::abolish("U1", "U4"), UnitChange::Split(parse_id("U1"), vec![parse_id("U3"), parse_id("U4")], moved)]
-    {
-        let mut cluster = cluster_upgraded_from_v5(|cluster| units::bring_change_into_effect(cluster, change));
+    for name in ["rules-5/merger", "rules-5/split"] {
+        let mut cluster = Cluster::stored(name);
         cluster.apply_ok("station-u2", film_seal(1, START).into());
         cluster.apply_ok("station-u2", film_seal(2, cluster.wall).into());
         assert_eq!([1, 2].map(|it| unit_of_item(&cluster, it)), ["U1", "U4"]);
@@ -297,14 +285,10 @@ fn an_old_store_names_the_unit_only_for_the_time_before_the_register() {
     assert_eq!(misfiled_items_with_right_unit(&cluster), [""; 0]);
 }
 
+/// A film of U1's camera that is marked as important, and its log, are filed under their sender's U2.
 #[test]
 fn two_offices_refile_a_film_with_its_log_and_nothing_that_protects_it_ends() {
-    let (mut marked, mut log) = (film_seal(1, START), companion_log_seal(2, 1, START));
-    marked.open.description.file_name = "F1_IMP.MP4".to_owned();
-    log.open.description.facts.as_mut().expect("facts").companion_of = Some(item_id(1));
-    let mut cluster = cluster_upgraded_from_v5(|it| {
-        [marked, log].into_iter().for_each(|file| drop(it.apply_ok("station-u2", file.into())))
-    });
+    let mut cluster = Cluster::stored("rules-5/misfiled-film-with-log");
     assert_eq!(
         (misfiled_items_with_right_unit(&cluster), held_by_each_units_query(&cluster, 1)),
         (vec!["1 U1".to_owned()], [true, true, false])
@@ -344,12 +328,11 @@ fn two_offices_refile_a_film_with_its_log_and_nothing_that_protects_it_ends() {
     assert!(is_held(&cluster, 1));
 }
 
+/// Item 1 is filed under the unit that its sender named, and not under its camera's.
 #[test]
 fn refiled_footage_has_the_longer_of_both_minimums() {
-    for (camera, said, to) in [("D1", "U2", "U1"), ("D2", "U1", "U2")] {
-        let mut seal = small_original_seal(1, said);
-        seal.open.description.device = parse_id(camera);
-        let mut cluster = cluster_upgraded_from_v5(|cluster| drop(cluster.apply_ok("station", seal.into())));
+    for (name, to) in [("rules-5/misfiled-under-u2", "U1"), ("rules-5/misfiled-under-u1", "U2")] {
+        let mut cluster = Cluster::stored(name);
         ["head", "legal"].into_iter().for_each(|who| drop(cluster.apply_ok(who, refile_items_command(&[1], to))));
         let year = cluster.item_row(1).retention.start.plus_months_rounded_up(12);
         assert_eq!(
@@ -359,9 +342,10 @@ fn refiled_footage_has_the_longer_of_both_minimums() {
     }
 }
 
+/// A film of U1's camera is filed under U2.
 #[test]
 fn a_disowned_signature_does_not_count_and_nothing_leaves_a_batch_by_refiling() {
-    let mut cluster = cluster_upgraded_from_v5(|cluster| drop(cluster.apply_ok("station", film_seal(1, START).into())));
+    let mut cluster = Cluster::stored("rules-5/misfiled-film");
     cluster.pass_months(13);
     let assent = RecordSeq(cluster.records.len() as u64);
     cluster.apply_ok("legal", refile_items_command(&[1], "U1"));
@@ -390,9 +374,8 @@ fn the_custodian_is_told_of_three_dark_films_in_a_row_until_a_good_one_comes_or_
 
 #[test]
 fn a_log_without_a_time_follows_its_film_into_the_cameras_former_unit() {
-    for (facts, rules, expected) in [(true, 7, "U1"), (false, 7, "U1"), (false, 6, "U2")] {
+    for facts in [true, false] {
         let mut cluster = cluster_with_unit_staff();
-        VERSION.write(&mut cluster.rows, &(), &rules);
         let recorded = cluster.wall;
         cluster.pass_time_and_tick(5 * DAY);
         cluster.apply_ok("custodian", move_camera_command("U2"));
@@ -403,6 +386,6 @@ fn a_log_without_a_time_follows_its_film_into_the_cameras_former_unit() {
         }
         cluster.apply_ok("station", film_seal(1, recorded).into());
         cluster.apply_ok("station", log.into());
-        assert_eq!([1, 2].map(|number| unit_of_item(&cluster, number)), ["U1", expected], "{facts} {rules}");
+        assert_eq!([1, 2].map(|number| unit_of_item(&cluster, number)), ["U1", "U1"], "{facts}");
     }
 }

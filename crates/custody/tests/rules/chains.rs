@@ -351,8 +351,6 @@ fn r_000_23_the_register_names_who_had_the_camera_and_hides_no_other_claim() {
     row.labels.insert(DISOWNED.to_owned(), vec![word]);
     ITEMS.write(&mut cluster.rows, &item_id(QIDONG), &row);
     assert_eq!(recorder(&mut cluster, &[]), "recorder（持有人称非本人摄录）");
-    strongroom_custody::base::rules::VERSION.write(&mut cluster.rows, &(), &5);
-    assert_eq!(recorder(&mut cluster, &[]), "张三", "earlier rules name the first officer");
 }
 
 /// Two films of Qidong, of which no label gives the place.

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use strongroom_custody::{
     Command,
-    base::rules::VERSION,
     command::{AnswerOffer, OfferDevice, OpenActivity},
     field::{activity::row::Moment, device::row::Way},
     organisation::register::{AddDevice, AddUnit, RegisterPrincipal},
@@ -239,14 +238,9 @@ fn no_film_of_a_viewing_is_shown_more_often_than_the_profile_allows() {
     assert_eq!(status(&cluster, request), RequestStatus::Spent);
 }
 
+/// In Qidong, a viewing of all films for a court was granted, and used for the first three.
 #[test]
 fn an_upgrade_does_not_revive_a_viewing_that_was_spent() {
-    let mut cluster = cluster_after_day_of_filming(&QIDONG);
-    VERSION.write(&mut cluster.rows, &(), &6);
-    let request = submit_and_approve_view(&mut cluster, &FOR_A_COURT);
-    for number in 1..=3 {
-        cluster.apply_ok("keeper", view_command(number, request, number));
-    }
-    VERSION.write(&mut cluster.rows, &(), &7);
-    cluster.assert_refused("keeper", view_command(4, request, 4), Reason::GrantEnded);
+    let mut cluster = Cluster::stored("rules-6/spent-viewing");
+    cluster.assert_refused("keeper", view_command(4, RequestId(1), 4), Reason::GrantEnded);
 }

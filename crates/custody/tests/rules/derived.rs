@@ -2,7 +2,6 @@
 
 use strongroom_custody::{
     Command,
-    base::rules::VERSION,
     ingest::upload::SealOriginal,
     inspection::draw::count::PopulationWalk,
     item::{
@@ -139,13 +138,6 @@ fn g8_each_approver_opens_a_masked_copy_first_unless_none_may() {
     );
     let request = asked(&mut cluster);
     cluster.assert_refused("legal", view_masked_copy_command(20, request), Reason::ApprovalMissing);
-    cluster.approve("legal", request);
-
-    let mut cluster = cluster_with_derived_items();
-    VERSION.write(&mut cluster.rows, &(), &5);
-    let request = asked(&mut cluster);
-    cluster.apply_ok("legal", view_masked_copy_command(20, request));
-    assert_eq!(request::viewed::last_viewed_at(&cluster.rows, item_id(8), &parse_id("legal")).expect("reads"), None);
     cluster.approve("legal", request);
 }
 

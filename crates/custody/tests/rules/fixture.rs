@@ -2,14 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use minicbor::bytes::ByteVec;
 use strongroom_custody::{
     Actor, Answer, Applied, Command, CommandContext, Fact, Record,
     audit::{digest, replay::Replay, retained},
-    base::rules::{Rules, VERSION},
     base::{
         clock::{self, CLOCK, ClockReading},
         cluster::ClusterRow,
         context::{CheckedSignature, Signature},
+        record,
+        rules::{CURRENT, VERSION},
         step::Stop,
     },
     disposal::removal::RemovalStep,
@@ -40,7 +42,7 @@ use strongroom_types::{
     UnixMillis, UploadEpoch, VolumeId, limits, rows::MemoryRows,
 };
 
-use crate::absurd;
+use crate::{absurd, stored};
 
 /// 2026-03-01T09:30 in Beijing.
 pub(crate) const START: UnixMillis = UnixMillis(1_772_328_600_000);
@@ -280,9 +282,35 @@ impl Cluster {
     pub(crate) fn from(create: CreateCluster) -> Self {
         let mut cluster = Self::empty();
         cluster.apply_as_node(Command::CreateCluster(Box::new(create))).expect("a cluster");
-        // `engine/tests/replay.rs` holds the older versions.
-        VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
+        VERSION.write(&mut cluster.rows, &(), &CURRENT);
         cluster.pass_time_and_tick(0);
+        cluster
+    }
+
+    /// A cluster that earlier rules left in `tests/stored`, just after its migration and before its first tick.
+    pub(crate) fn stored(name: &str) -> Self {
+        let mut cluster = Self::empty();
+        let (ledger, wall, trial_ms, lends_camera): (Vec<(i64, ByteVec)>, _, _, _) =
+            stored::load(name, &mut cluster.rows);
+        cluster.wall = UnixMillis(wall);
+        cluster.trial_ms = trial_ms;
+        cluster.lends_camera = lends_camera;
+        let mut replay = Replay::default();
+        for (seq, (t, bytes)) in (0..).map(RecordSeq).zip(ledger) {
+            let record = Record::from_bytes(&bytes).expect("a record");
+            let compared = replay.apply_record(seq, UnixMillis(t), &record).expect("every record can be followed");
+            assert!(compared.is_none_or(|compared| compared.digests_match()), "{compared:?}");
+            cluster.records.push(record);
+        }
+        cluster.replay = Some(replay);
+        cluster.store_ledger();
+        cluster
+    }
+
+    /// As [`Self::stored`], after the first tick, which fills a page of each index.
+    pub(crate) fn upgraded(name: &str) -> Self {
+        let mut cluster = Self::stored(name);
+        cluster.pass_time_and_tick(1000);
         cluster
     }
 
@@ -514,7 +542,7 @@ impl Cluster {
             Ok(answer) => assert_success_records(command, answer, actor, next_seq, &records),
             Err(refusal) => {
                 assert_eq!(self.rows, before, "a refused command changed a row: {command:?}");
-                assert_refusal_records(Rules::read(&before).expect("reads"), command, refusal, actor, &records);
+                assert_refusal_records(command, refusal, actor, &records);
             }
         }
         for record in &records {
@@ -555,7 +583,7 @@ impl Cluster {
 }
 
 #[track_caller]
-fn assert_refusal_records(rules: Rules, command: &Command, refusal: &Refusal, actor: &Actor, records: &[Record]) {
+fn assert_refusal_records(command: &Command, refusal: &Refusal, actor: &Actor, records: &[Record]) {
     assert!(!refusal.message.is_empty());
     if refusal.reason.kind() == ErrorKind::TryAgain {
         assert_eq!(records, [], "\"try again\" is no event: {command:?}");
@@ -563,7 +591,7 @@ fn assert_refusal_records(rules: Rules, command: &Command, refusal: &Refusal, ac
     }
     let [record] = records else { panic!("{} records of one refusal: {command:?}", records.len()) };
     assert_eq!((record.refused, &record.rule), (Some(refusal.reason), &refusal.rule));
-    assert_eq!(record.facts.get(&Fact::Message), Some(&rules.message_as_fact(&refusal.message)));
+    assert_eq!(record.facts.get(&Fact::Message), Some(&record::message_as_fact(&refusal.message)));
     assert_eq!(record.act, expected_act_of_command(command));
     assert_record_names_actor(actor, record);
     for item in named_items(command) {

@@ -5,6 +5,8 @@
 
 mod absurd;
 mod fixture;
+#[path = "../stored/mod.rs"]
+mod stored;
 
 mod aliases;
 mod cameras;

@@ -2,10 +2,7 @@
 
 use strongroom_custody::{
     Command,
-    base::{
-        names::{self, Register},
-        rules::{Rules, VERSION},
-    },
+    base::names::{self, Register},
     item::query::HoldQuery,
     keeping::case::number::RenumberCase,
 };
@@ -55,14 +52,10 @@ fn no_spelling_opens_a_second_case_and_each_leads_to_the_first() {
     cluster.apply_ok("legal", open_case_command("c-2", "U1"));
 }
 
+/// The cases C-1, c-1 and C-2 are open.
 #[test]
 fn look_alikes_from_earlier_rules_stay_valid_and_are_listed() {
-    let mut cluster = Cluster::with_items();
-    VERSION.write(&mut cluster.rows, &(), &3);
-    ["C-1", "c-1", "C-2"].into_iter().for_each(|case| drop(cluster.apply_ok("legal", open_case_command(case, "U1"))));
-    VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
-    // The fixture has ticked under the newest rules, as no upgraded cluster has.
-    strongroom_types::rows::Rows::remove(&mut cluster.rows, strongroom_types::rows::TableId(136), &0_u64.to_be_bytes());
+    let mut cluster = Cluster::stored("rules-3/look-alikes");
     assert_eq!(names::list_look_alikes(&cluster.rows, 10).unwrap(), (Vec::new(), false));
     cluster.pass_time_and_tick(5000);
     let group = (Register::Case, vec!["C-1".to_owned(), "c-1".to_owned()]);
@@ -104,6 +97,4 @@ fn a_hold_covers_other_spellings_and_names_nothing_unknown() {
     assert!(!is_held(&cluster, 1));
     cluster.apply_ok("legal", hold_on_query("H-2", labelled(" 鑫禾餐饮店(人民路店)")));
     assert!(is_held(&cluster, 1));
-    VERSION.write(&mut cluster.rows, &(), &3);
-    assert!(!is_held(&cluster, 1), "replicas of earlier releases decide alike");
 }

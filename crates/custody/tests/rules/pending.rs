@@ -2,7 +2,7 @@
 
 use strongroom_custody::{
     Command, CommandContext,
-    base::{clock, cluster::newest_first_key, rules::Rules},
+    base::{clock, cluster::newest_first_key},
     field::{
         activity::{ACTIVITIES, ACTIVITIES_BY_UNIT, row::ActivityRow},
         report,
@@ -36,7 +36,7 @@ const MANY: u32 = 40_000;
 #[track_caller]
 pub(crate) fn assert_changed_activities_queued(before: &MemoryRows, context: &CommandContext, command: &Command) {
     let activities = ACTIVITIES.scan(before, &(), None, 8).expect("reads");
-    if activities.is_empty() || !Rules::read(before).expect("reads").tracks_item_status_and_holder_copies() {
+    if activities.is_empty() {
         return;
     }
     let mut after = before.clone();

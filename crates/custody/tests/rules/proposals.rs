@@ -2,8 +2,6 @@
 
 use strongroom_custody::{
     Answer, Command, Fact, Record,
-    base::rules::VERSION,
-    command::RevokePrincipal,
     keeping::{ExtendItem, TriggerItem},
     organisation::{
         preview::{self, ProfileEffectCounts},
@@ -430,16 +428,11 @@ fn a_profile_has_so_many_versions_at_most() {
     assert_eq!(version(&cluster, "dev"), limits::PROFILE_VERSIONS_MAX as u64);
 }
 
+/// A version of `dev` with a minimum of 12 months waits, and its approver is revoked. The second also renames the agency.
 #[test]
 fn the_upgrade_leaves_a_waiting_profile_that_only_keeps_for_longer() {
-    let of_other_agency = dev_profile_with_floor("months = 12").replacen("agency = \"", "agency = \"另", 1);
-    for (toml, version_then) in [(dev_profile_with_floor("months = 12"), 2), (of_other_agency, 1)] {
-        let mut cluster = Cluster::new();
-        VERSION.write(&mut cluster.rows, &(), &6);
-        let seq = submit_proposal(&mut cluster, &toml);
-        cluster.apply_ok("head", approve("dev", seq));
-        cluster.apply_ok("security", RevokePrincipal { principal: parse_id("head"), reason: "调离".to_owned() }.into());
-        crate::recordings::upgrade_from_6(&mut cluster);
+    for (name, version_then) in [("rules-6/waiting-longer-profile", 2), ("rules-6/waiting-renamed-profile", 1)] {
+        let mut cluster = Cluster::upgraded(name);
         cluster.pass_time_and_tick(DAY);
         assert_eq!(version(&cluster, "dev"), version_then);
     }

@@ -11,10 +11,8 @@ mod upgrade;
 
 use strongroom_custody::{
     Command, Fact,
-    base::rules::{Rules, VERSION},
     command::{CorrectItem, ReleaseQuarantine},
     disposal::staying::{self, Tie},
-    indexes,
     item::{self as items, Description, recording::Recording},
     request::reading::{self, ReadingRight},
     retention::{self, ReasonToKeep},
@@ -26,7 +24,7 @@ use crate::{
     cases, derived, disposals,
     fixture::{Cluster, DAY, HOUR, START, item_id, parse_id, small_original_seal},
     holds::{hold_on_case, hold_on_items},
-    refill, removals, transfers,
+    removals, transfers,
 };
 
 /// Item `number` with the bytes of item `bytes`. A label of its own makes it an item of its own.
@@ -69,30 +67,6 @@ fn apply_all_as_station(cluster: &mut Cluster, files: impl IntoIterator<Item = C
 fn cluster_with_files(files: impl IntoIterator<Item = Command>) -> Cluster {
     let mut cluster = Cluster::new();
     apply_all_as_station(&mut cluster, files);
-    cluster
-}
-
-/// What a story comes to under rules version 6, which had the fault, and under the newest.
-pub(crate) fn run_under_old_and_new_rules<T>(cluster: &Cluster, story: impl Fn(&mut Cluster) -> T) -> [T; 2] {
-    [6, Rules::NEWEST.0].map(|version| {
-        let mut cluster = cluster.clone();
-        cluster.pass_time_and_tick(1);
-        VERSION.write(&mut cluster.rows, &(), &version);
-        story(&mut cluster)
-    })
-}
-
-/// Upgrades a cluster that has run under rules version 6, until its indexes are filled.
-pub(crate) fn upgrade_from_6(cluster: &mut Cluster) {
-    indexes::all_indexes().filter(|index| index.since.0 > 6).for_each(|index| refill::clear(&mut cluster.rows, index));
-    VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
-    cluster.store_ledger();
-    cluster.pass_time_and_tick(1000);
-}
-
-fn cluster_at_rules_version_6() -> Cluster {
-    let mut cluster = Cluster::new();
-    VERSION.write(&mut cluster.rows, &(), &6);
     cluster
 }
 

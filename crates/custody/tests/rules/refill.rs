@@ -4,10 +4,7 @@ use std::collections::BTreeSet;
 
 use strongroom_custody::{
     Actor, CommandContext,
-    base::{
-        clock::{self, ClockReading},
-        rules::Rules,
-    },
+    base::clock::{self, ClockReading},
     indexes::{self, Index},
     pending::PENDING,
     tick::Tick,
@@ -23,7 +20,7 @@ use crate::fixture::{Cluster, START};
 const ROWS_MAX: usize = 1500;
 
 pub(crate) fn assert_refill_matches_indexes(cluster: &Cluster) {
-    if Rules::read(&cluster.rows).expect("reads") != Rules::NEWEST || cluster.rows.iter().nth(ROWS_MAX).is_some() {
+    if cluster.rows.iter().nth(ROWS_MAX).is_some() {
         return;
     }
     let mut followed = cluster.rows.clone();
@@ -43,6 +40,15 @@ pub(crate) fn assert_refill_matches_indexes(cluster: &Cluster) {
         let added: Vec<_> = filled.difference(&followed).collect();
         assert!(lacking.is_empty() && added.is_empty(), "{}: filling lacks {lacking:?} and adds {added:?}", index.name);
     }
+}
+
+/// Fills the indexes that restore protections once more, although the rules have kept them up.
+pub(crate) fn review_protections_again(cluster: &mut Cluster) {
+    for index in indexes::all_indexes().filter(|index| ["protections", "ties"].contains(&index.name)) {
+        clear(&mut cluster.rows, index);
+    }
+    cluster.store_ledger();
+    cluster.pass_time_and_tick(1000);
 }
 
 pub(crate) fn clear(rows: &mut MemoryRows, index: &Index) {

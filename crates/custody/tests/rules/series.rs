@@ -3,7 +3,6 @@
 use strongroom_custody::{
     Actor, Answer, Command, Fact,
     archive::notes::ArchiveEvent,
-    base::rules::VERSION,
     command::RevokePrincipal,
     disposal::{
         self, ApproveDisposal, BatchRow, BatchState, WithdrawDisposal,
@@ -241,14 +240,11 @@ fn nobody_attests_for_a_series_while_a_batch_may_follow_and_a_disk_that_was_ahea
     cluster.apply_ok("inspector", sign_disposal_command());
 }
 
+/// Two of the three batches were executed before the upgrade.
 #[test]
 fn a_series_that_an_upgrade_interrupts_waits_for_the_records_of_its_earlier_batches_too() {
-    let mut cluster = cluster_with_approved_series();
-    cluster.apply_ok("custodian", execute_disposal_command());
-    for version in [5, 6] {
-        VERSION.write(&mut cluster.rows, &(), &version);
-        carry_out_next_batch(&mut cluster);
-    }
+    let mut cluster = Cluster::stored("rules-5/series");
+    carry_out_next_batch(&mut cluster);
     assert_eq!([1, 2, 3].map(|number| pending_disks_and_replicas(&cluster, number)), [(2, 2), (2, 2), (0, 0)]);
     let last = row(&cluster, 3).execution.expect("is executed").step.seq;
     assert_eq!(

@@ -358,22 +358,18 @@ fn record_package(digest: u8, items: &[u8], (number, count): (u32, u32)) -> Comm
 
 #[test]
 fn a_plan_is_erased_with_the_first_of_its_items_and_no_other_is() {
-    use strongroom_custody::{base::rules::VERSION, item::bytes::CAUGHT_UP};
-
-    // The rules under which the plans are made, and under which the item is disposed of.
-    for (making, disposing) in [(5, 5), (4, 5), (4, 4)] {
-        let (mut cluster, both, _) = cluster_with_granted_requests();
-        if making == 4 {
-            VERSION.write(&mut cluster.rows, &(), &making);
-            CAUGHT_UP.remove(&mut cluster.rows, &());
-        }
-        let second = cluster.submit_request("legal", submit_command(RequestAct::Copy, &[2], WHY));
-        cluster.approve("head", second);
-        for (number, request) in [(1, both), (2, second)] {
-            cluster.apply_ok("archivist", copy_out(number, request));
-            cluster.apply_ok("archivist", open_package(number, "张三的店铺".as_bytes()));
-        }
-        VERSION.write(&mut cluster.rows, &(), &disposing);
+    let (mut cluster, both, _) = cluster_with_granted_requests();
+    let second = cluster.submit_request("legal", submit_command(RequestAct::Copy, &[2], WHY));
+    cluster.approve("head", second);
+    for (number, request) in [(1, both), (2, second)] {
+        cluster.apply_ok("archivist", copy_out(number, request));
+        cluster.apply_ok("archivist", open_package(number, "张三的店铺".as_bytes()));
+    }
+    let has_names = |cluster: &Cluster| {
+        [both, second].map(|id| !package::stored_plan(&cluster.rows, id).expect("a row").plan.is_empty())
+    };
+    // The stored clusters have the same two plans.
+    for mut cluster in [cluster, Cluster::stored("rules-4/plans")] {
         cluster.pass_months(40);
         cluster.pass_time_and_tick(0);
         cluster.apply_ok("archivist", crate::disposals::propose_disposal_command(&[1]));
@@ -381,16 +377,16 @@ fn a_plan_is_erased_with_the_first_of_its_items_and_no_other_is() {
         for who in ["legal", "head"] {
             cluster.apply_ok(who, crate::disposals::approve_disposal_command());
         }
-        let has_names = |cluster: &Cluster| {
-            [both, second].map(|id| !package::stored_plan(&cluster.rows, id).expect("a row").plan.is_empty())
-        };
         assert_eq!(has_names(&cluster), [true, true]);
         cluster.apply_ok("custodian", crate::disposals::execute_disposal_command());
-        assert_eq!(has_names(&cluster), [disposing == 4, true]);
-        VERSION.write(&mut cluster.rows, &(), &5);
+        assert_eq!(has_names(&cluster), [false, true]);
         cluster.pass_time_and_tick(0);
         assert_eq!(has_names(&cluster), [false, true]);
     }
+    let mut cluster = Cluster::stored("rules-4/plan-of-disposed-item");
+    assert_eq!(has_names(&cluster), [true, true]);
+    cluster.pass_time_and_tick(0);
+    assert_eq!(has_names(&cluster), [false, true]);
 }
 
 #[test]

@@ -2,10 +2,7 @@
 
 use strongroom_custody::{
     Actor, Command,
-    base::{
-        record::Fact,
-        rules::{Rules, VERSION},
-    },
+    base::record::Fact,
     command::{
         AdmitProvider, ConfirmAccounts, DisownDecision, LinkAccounts, OpenSsoLogin, RemoveProvider, RevokePrincipal,
         RotatePrincipal, SetConsoles, UnlinkAccount,
@@ -187,8 +184,6 @@ fn a_password_at_the_provider_opens_one_login() {
     // Two passwords within a second have the same time.
     cluster.apply_ok("console", typed(4, 0));
     cluster.apply_ok("console", typed(5, 0));
-    VERSION.write(&mut cluster.rows, &(), &5);
-    cluster.apply_ok("console", typed(6, 10 * MINUTE));
 }
 
 #[test]
@@ -196,7 +191,6 @@ fn only_both_signers_do_without_the_time_of_the_password_and_each_such_login_say
     let (mut cluster, _) = cluster_with_sso_login();
     let waiving = Command::from(AdmitProvider { without_auth_time: true, ..provider(ISSUER) });
     let timeless = Command::from(OpenSsoLogin { authenticated_at: None, ..sso_login_opening(2, "a", cluster.wall) });
-    assert_eq!([&waiving, &timeless, &admit(ISSUER)].map(Command::first_rules), [6, 6, 5].map(Rules));
     cluster.apply_ok("security", admit(ISSUER));
     cluster.apply_ok("head", waiving.clone());
     cluster.assert_refused("console", timeless.clone(), Reason::Unauthenticated);

@@ -37,7 +37,7 @@ fn the_signed_texts_are_as_they_always_were() {
 }
 
 macro_rules! signed_commands {
-    ($($number:tt $name:ident $_module:tt $_rule:tt $_boxed:tt $_since:tt $_act:tt $_about:tt $_answer:tt $_disk:tt $signed:tt;)*) => {
+    ($($number:tt $name:ident $_module:tt $_rule:tt $_boxed:tt $_act:tt $_about:tt $_answer:tt $_disk:tt $signed:tt;)*) => {
         /// Each command's number and name, and what it signs, in brackets.
         const DECLARED: &[(u16, &str, &str)] = &[$(($number, stringify!($name), stringify!($signed))),*];
     };

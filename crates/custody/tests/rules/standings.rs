@@ -2,7 +2,7 @@
 
 use strongroom_custody::{
     Answer, Command, Fact,
-    base::{rules::VERSION, step::Stop},
+    base::step::Stop,
     field::{
         activity,
         device::row::{DockDevice, Docking, StationDockingReport},
@@ -11,7 +11,7 @@ use strongroom_custody::{
         quarantine::ReleaseQuarantine,
         upload::{CommitProgress, SealOriginal},
     },
-    item::{Description, ITEMS, bytes::CAUGHT_UP, query::HoldQuery},
+    item::{Description, ITEMS, query::HoldQuery},
     keeping::{
         self, Class, ClassifyItem, RestrictionKind,
         hold::HoldScope,
@@ -396,21 +396,11 @@ fn a_film_that_is_older_than_the_last_whole_docking_has_no_date_and_is_its_holde
     assert!(cluster.item_row(9).findings.contains(&"CLOCK_FAULT".to_owned()));
 }
 
+/// Item 1 has expired, but an open request names it. Item 2 came under a number that D1 got later. Item 3 is a suspected
+/// secret, and item 4 has its bytes from another camera.
 #[test]
 fn what_earlier_rules_stored_is_taken_in_before_anything_is_erased() {
-    let mut cluster = Cluster::new();
-    VERSION.write(&mut cluster.rows, &(), &4);
-    CAUGHT_UP.remove(&mut cluster.rows, &());
-    cluster.apply_ok("station", seal_same_bytes_command(1, 1, |_| {}));
-    cluster.apply_ok("station", seal_same_bytes_command(2, 2, |about| about.device = parse_id("A123456")));
-    cluster.apply_ok("custodian", stations::number_device_command("D1", &["A123456"]));
-    cluster.apply_ok("station", seal_same_bytes_command(3, 3, |_| {}));
-    cluster.apply_ok("station", seal_same_bytes_command(3, 4, |about| about.device = parse_id("D4")));
-    restrict_as_suspected_secret(&mut cluster, 3);
-    cluster.pass_time_and_tick(200 * DAY);
-    request_copy(&mut cluster, 1);
-
-    VERSION.write(&mut cluster.rows, &(), &5);
+    let mut cluster = Cluster::stored("rules-4/standings");
     cluster.assert_refused("archivist", disposals::propose_disposal_command(&[1]), Reason::Overloaded);
     cluster.pass_time_and_tick(0);
     cluster.assert_refused("archivist", disposals::propose_disposal_command(&[1]), Reason::RetentionActive);

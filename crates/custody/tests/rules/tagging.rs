@@ -22,11 +22,8 @@ use strongroom_custody::{
         case::{self, number::RenumberCase},
         shared,
     },
-    organisation::register::{AddDevice, NoteRefusal, RegisterPrincipal, RevokePrincipal},
-    request::{
-        mandate::GiveMandate,
-        session::{BeginSession, SessionRight},
-    },
+    organisation::register::{AddDevice, RegisterPrincipal, RevokePrincipal},
+    request::session::{BeginSession, SessionRight},
     search::Query,
     tagging::{doubts::AnswerDoubts, post::PostMatters},
 };
@@ -46,7 +43,7 @@ use crate::{
     },
     inboxes::people_with_entry_kind,
     removals,
-    samples::{self, activity_opening, docking},
+    samples::{activity_opening, docking},
     searches, traces,
 };
 
@@ -432,23 +429,6 @@ fn a_binding_that_turns_out_wrong_is_told_to_the_head_of_the_unit() {
 }
 
 #[test]
-fn no_older_replica_is_sent_an_act_or_a_role_that_it_cannot_decode() {
-    let of = |act| {
-        let mut notes = samples::node_commands().into_iter().filter_map(|sample| match sample {
-            Command::NoteRefusal(note) => Some(Command::NoteRefusal(NoteRefusal { act, ..note })),
-            _ => None,
-        });
-        notes.next().expect("a sample").first_rules().0
-    };
-    assert_eq!([Act::ItemShow, Act::HolderList, Act::EventList].map(of), [1, 5, 5]);
-    let gives = samples::client_commands().into_iter().filter_map(|sample| match sample {
-        Command::GiveMandate(give) => Some(Command::GiveMandate(GiveMandate { role: Role::System, ..give })),
-        _ => None,
-    });
-    assert_eq!(gives.map(|give| give.first_rules().0).min(), Some(5));
-}
-
-#[test]
 fn a_recording_has_the_required_labels_of_its_matter_as_long_as_it_is_in_it() {
     let (mut cluster, start) = cluster_with_docked_camera();
     let mut said = Matter { labels: BTreeMap::new(), ..matter("M-1", "recorder", start) };
@@ -599,11 +579,9 @@ fn a_blank_label_of_a_matter_counts_as_none() {
 fn a_log_is_matched_to_no_matter_by_itself_whatever_its_sender_says() {
     let (mut cluster, start) = cluster_with_docked_camera();
     cluster.apply_ok("system", post(&[matter("M-1", "recorder", start)], true));
-    let cases = crate::recordings::run_under_old_and_new_rules(&cluster, |cluster| {
-        let Command::SealOriginal(mut log) = seal_recording_command(9, "D1", start) else { unreachable!("it seals") };
-        "MOV1.gps".clone_into(&mut log.open.description.file_name);
-        cluster.apply_ok("station", log.into());
-        cases_of(cluster, 9)
-    });
-    assert_eq!(cases, [vec!["M-1"], vec![]]);
+
+    let Command::SealOriginal(mut log) = seal_recording_command(9, "D1", start) else { unreachable!("it seals") };
+    "MOV1.gps".clone_into(&mut log.open.description.file_name);
+    cluster.apply_ok("station", log.into());
+    assert_eq!(cases_of(&cluster, 9), [""; 0]);
 }

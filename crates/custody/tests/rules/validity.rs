@@ -1,4 +1,4 @@
-//! One test says whether a decision still counts. Each story had another end under rules version 6.
+//! One test says whether a decision still counts.
 
 use strongroom_custody::{
     Answer,
@@ -20,9 +20,7 @@ use crate::{
     chains::{QIDONG, XIAMEN, five_agency_cluster, standing_view_command},
     corrections, disposals,
     fixture::{Cluster, DAY, START, item_id, key_hash_of, parse_id, session_id, small_original_seal, submit_command},
-    holds, inboxes,
-    recordings::{run_under_old_and_new_rules, upgrade_from_6},
-    removals,
+    holds, inboxes, refill, removals,
 };
 
 type Event<'a> = &'a dyn Fn(&mut Cluster);
@@ -77,61 +75,60 @@ fn a_grant_that_lost_its_approver_is_not_told_as_if_it_stood() {
 fn a_correction_that_waits_ends_with_either_signer() {
     let (cluster, mistakes) = corrections::cluster_with_four_mistakes();
     for (mistake, signer) in mistakes.into_iter().zip(["legal", "head", "legal", "head"]) {
-        let states = run_under_old_and_new_rules(&cluster, |cluster| {
-            cluster.apply_ok("legal", corrections::propose_correction_command(mistake.clone()));
-            cluster.apply_ok("head", corrections::approve_correction_command(1));
-            revoke_principal(cluster, signer);
-            let mut upgraded = cluster.clone();
-            upgrade_from_6(&mut upgraded);
-            assert_eq!(first_correction_status(&upgraded), CorrectionStatus::Withdrawn);
-            cluster.pass_time_and_tick(8 * DAY);
-            first_correction_status(cluster)
-        });
-        assert_eq!(states, [CorrectionStatus::InForce, CorrectionStatus::Withdrawn], "{mistake:?}");
+        let mut cluster = cluster.clone();
+        cluster.apply_ok("legal", corrections::propose_correction_command(mistake.clone()));
+        cluster.apply_ok("head", corrections::approve_correction_command(1));
+        revoke_principal(&mut cluster, signer);
+        let mut reviewed = cluster.clone();
+        refill::review_protections_again(&mut reviewed);
+        assert_eq!(first_correction_status(&reviewed), CorrectionStatus::Withdrawn);
+        cluster.pass_time_and_tick(8 * DAY);
+        assert_eq!(first_correction_status(&cluster), CorrectionStatus::Withdrawn, "{mistake:?}");
+    }
+}
+
+/// Each of the four mistakes has an approved correction that waits, and one of its signers is revoked.
+#[test]
+fn the_upgrade_ends_a_waiting_correction_whose_signer_was_revoked() {
+    for number in 1..=4 {
+        let cluster = Cluster::upgraded(&format!("rules-6/waiting-correction-{number}"));
+        assert_eq!(first_correction_status(&cluster), CorrectionStatus::Withdrawn, "{number}");
     }
 }
 
 #[test]
 fn binding_or_extending_again_is_not_undone_by_the_correction_that_waits() {
-    let (cluster, [extension, .., binding]) = corrections::cluster_with_four_mistakes();
-    let states = run_under_old_and_new_rules(&cluster, |cluster| {
-        cluster.apply_ok("legal", corrections::propose_correction_command(binding.clone()));
-        cluster.apply_ok("head", corrections::approve_correction_command(1));
-        cluster.apply_ok("unit-head", cases::bind_case_command("C-1", &[1]));
-        cluster.pass_time_and_tick(8 * DAY);
-        first_correction_status(cluster)
-    });
-    assert_eq!(states, [CorrectionStatus::InForce, CorrectionStatus::Withdrawn]);
+    let (mut cluster, [extension, .., binding]) = corrections::cluster_with_four_mistakes();
+    let mut rebound = cluster.clone();
+    rebound.apply_ok("legal", corrections::propose_correction_command(binding));
+    rebound.apply_ok("head", corrections::approve_correction_command(1));
+    rebound.apply_ok("unit-head", cases::bind_case_command("C-1", &[1]));
+    rebound.pass_time_and_tick(8 * DAY);
+    assert_eq!(first_correction_status(&rebound), CorrectionStatus::Withdrawn);
 
-    let is_extended = run_under_old_and_new_rules(&cluster, |cluster| {
-        cluster.apply_ok("legal", corrections::propose_correction_command(extension.clone()));
-        let right = ExtendItem { item: item_id(1), until: START.plus_ms(900 * DAY), reason: "复议".to_owned() };
-        cluster.apply_as("legal", right.into()).is_ok()
-    });
-    assert_eq!(is_extended, [false, true]);
+    cluster.apply_ok("legal", corrections::propose_correction_command(extension));
+    let right = ExtendItem { item: item_id(1), until: START.plus_ms(900 * DAY), reason: "复议".to_owned() };
+    cluster.apply_ok("legal", right.into());
 }
 
 #[test]
 fn a_first_signature_does_not_outlast_a_restore() {
-    let is_held = run_under_old_and_new_rules(&Cluster::with_items(), |cluster| {
-        cluster.apply_ok("legal", holds::hold_on_items("H", &[1]));
-        cluster.apply_ok("legal", holds::release("H"));
-        simulate_restore(cluster);
-        cluster.apply_ok("head", holds::release("H"));
-        holds::is_held(cluster, 1)
-    });
-    assert_eq!(is_held, [false, true]);
+    let mut cluster = Cluster::with_items();
+    cluster.apply_ok("legal", holds::hold_on_items("H", &[1]));
+    cluster.apply_ok("legal", holds::release("H"));
+    simulate_restore(&mut cluster);
+    cluster.apply_ok("head", holds::release("H"));
+    assert!(holds::is_held(&cluster, 1));
 }
 
 #[test]
 fn any_later_restriction_ends_a_grant() {
-    let endings = run_under_old_and_new_rules(&Cluster::with_items(), |cluster| {
-        let earlier = grant_copy_request(cluster, 1);
-        cluster.apply_ok("legal", removals::restrict(1, PersonalInformation));
-        let later = grant_copy_request(cluster, 1);
-        [earlier, later].map(|request| why_request_unusable(cluster, request))
-    });
-    assert_eq!(endings, [[None, None], [Some(Reason::GrantEnded), None]]);
+    let mut cluster = Cluster::with_items();
+    let earlier = grant_copy_request(&mut cluster, 1);
+    cluster.apply_ok("legal", removals::restrict(1, PersonalInformation));
+    let later = grant_copy_request(&mut cluster, 1);
+    let endings = [earlier, later].map(|request| why_request_unusable(&cluster, request));
+    assert_eq!(endings, [Some(Reason::GrantEnded), None]);
 }
 
 #[test]
@@ -166,13 +163,11 @@ fn a_paper_counts_from_the_submission() {
     let restrict = |cluster: &mut Cluster| drop(cluster.apply_ok("legal", removals::restrict(QIDONG, SuspectedSecret)));
     let events: [(Event<'_>, _); 2] = [(&restrict, Reason::Restricted), (&simulate_restore, Reason::ApprovalMissing)];
     for (event, reason) in events {
-        let refusals = run_under_old_and_new_rules(&cluster, |cluster| {
-            let paper = next_seq(cluster);
-            cluster.apply_ok("legal-2", approvals::file_paper_command(request, 8, "head"));
-            event(cluster);
-            cluster.apply_as("archivist", AttestPaper { request, paper }.into()).err().map(|refusal| refusal.reason)
-        });
-        assert_eq!(refusals, [None, Some(reason)]);
+        let mut cluster = cluster.clone();
+        let paper = next_seq(&cluster);
+        cluster.apply_ok("legal-2", approvals::file_paper_command(request, 8, "head"));
+        event(&mut cluster);
+        cluster.assert_refused("archivist", AttestPaper { request, paper }.into(), reason);
     }
 }
 
@@ -186,44 +181,37 @@ fn a_view_ends_with_its_list_and_a_list_with_its_giver() {
         cluster.pass_time_and_tick(DAY / 2)
     }];
     for end in ends {
-        let refusals = run_under_old_and_new_rules(&five_agency_cluster(), |cluster| {
-            let (items, until) = (vec![item_id(XIAMEN)], cluster.wall.plus_ms(DAY / 2));
-            let give = GiveList { viewer: parse_id("legal"), items, document: "7号".to_owned(), until };
-            let Answer::Recorded(list) = cluster.apply_ok("unit-head", give.into()) else { panic!("no record") };
-            cluster.apply_ok("legal", standing_view_command(1, XIAMEN));
-            end(cluster, list);
-            match authorize_read(&cluster.rows, &key_hash_of("legal"), session_id(1), item_id(XIAMEN)) {
-                Err(Stop::Refused(refusal)) => Some(refusal.reason),
-                read => read.map(|_| None).expect("reads"),
-            }
-        });
-        assert_eq!(refusals, [None, Some(Reason::GrantEnded)]);
+        let mut cluster = five_agency_cluster();
+        let (items, until) = (vec![item_id(XIAMEN)], cluster.wall.plus_ms(DAY / 2));
+        let give = GiveList { viewer: parse_id("legal"), items, document: "7号".to_owned(), until };
+        let Answer::Recorded(list) = cluster.apply_ok("unit-head", give.into()) else { panic!("no record") };
+        cluster.apply_ok("legal", standing_view_command(1, XIAMEN));
+        end(&mut cluster, list);
+        let read = authorize_read(&cluster.rows, &key_hash_of("legal"), session_id(1), item_id(XIAMEN));
+        let Err(Stop::Refused(refusal)) = read else { panic!("the view goes on") };
+        assert_eq!(refusal.reason, Reason::GrantEnded);
     }
 }
 
 #[test]
 fn an_item_that_is_restricted_after_the_approval_drops_out_of_its_disposal() {
-    let kept = run_under_old_and_new_rules(&disposals::cluster_with_approved_batch(&[1, 2]), |cluster| {
-        cluster.apply_ok("legal", removals::restrict(1, PersonalInformation));
-        cluster.apply_ok("custodian", disposals::execute_disposal_command());
-        [1, 2].map(|it| disposals::has_item_and_key(cluster, it))
-    });
-    assert_eq!(kept, [[false; 2], [true, false]]);
+    let mut cluster = disposals::cluster_with_approved_batch(&[1, 2]);
+    cluster.apply_ok("legal", removals::restrict(1, PersonalInformation));
+    cluster.apply_ok("custodian", disposals::execute_disposal_command());
+    assert_eq!([1, 2].map(|it| disposals::has_item_and_key(&cluster, it)), [true, false]);
 }
 
 #[test]
 fn so_does_one_that_is_restricted_while_its_approvers_read_the_list() {
-    let kept = run_under_old_and_new_rules(&disposals::cluster_with_expired_items(), |cluster| {
-        cluster.apply_ok("legal", removals::restrict(2, PersonalInformation));
-        cluster.apply_ok("archivist", disposals::propose_disposal_command(&[1, 2]));
-        cluster.apply_ok("custodian", removals::restrict(1, PersonalInformation));
-        cluster.pass_time_and_tick(7 * DAY);
-        cluster.apply_ok("legal", disposals::approve_disposal_command());
-        cluster.apply_ok("head", disposals::approve_disposal_command());
-        cluster.apply_ok("custodian", disposals::execute_disposal_command());
-        [1, 2].map(|it| disposals::has_item_and_key(cluster, it))
-    });
-    assert_eq!(kept, [[false; 2], [true, false]]);
+    let mut cluster = disposals::cluster_with_expired_items();
+    cluster.apply_ok("legal", removals::restrict(2, PersonalInformation));
+    cluster.apply_ok("archivist", disposals::propose_disposal_command(&[1, 2]));
+    cluster.apply_ok("custodian", removals::restrict(1, PersonalInformation));
+    cluster.pass_time_and_tick(7 * DAY);
+    cluster.apply_ok("legal", disposals::approve_disposal_command());
+    cluster.apply_ok("head", disposals::approve_disposal_command());
+    cluster.apply_ok("custodian", disposals::execute_disposal_command());
+    assert_eq!([1, 2].map(|it| disposals::has_item_and_key(&cluster, it)), [true, false]);
 }
 
 #[test]
@@ -236,12 +224,10 @@ fn so_does_one_that_is_bound_to_a_case_whose_term_is_over() {
     cluster.pass_time_and_tick(7 * DAY);
     cluster.apply_ok("legal", disposals::approve_disposal_command());
     cluster.apply_ok("head", disposals::approve_disposal_command());
-    let kept = run_under_old_and_new_rules(&cluster, |cluster| {
-        cluster.apply_ok("legal", cases::bind_case_command("C-9", &[1]));
-        cluster.apply_ok("custodian", disposals::execute_disposal_command());
-        [1, 2].map(|it| disposals::has_item_and_key(cluster, it))
-    });
-    assert_eq!(kept, [[false; 2], [true, false]]);
+
+    cluster.apply_ok("legal", cases::bind_case_command("C-9", &[1]));
+    cluster.apply_ok("custodian", disposals::execute_disposal_command());
+    assert_eq!([1, 2].map(|it| disposals::has_item_and_key(&cluster, it)), [true, false]);
 }
 
 #[test]
@@ -251,10 +237,7 @@ fn a_case_whose_binding_is_being_corrected_stands_in_for_no_extension() {
     cluster.apply_ok("legal", corrections::propose_correction_command(Mistake::Binding(parse_id("C-1"), item_id(1))));
     cluster.apply_ok("head", corrections::approve_correction_command(1));
     let right = ExtendItem { item: item_id(1), until: START.plus_ms(900 * DAY), reason: "复议".to_owned() };
-    assert_eq!(
-        run_under_old_and_new_rules(&cluster, |cluster| cluster.apply_as("legal", right.clone().into()).is_ok()),
-        [false, true]
-    );
+    cluster.apply_ok("legal", right.into());
 }
 
 #[test]
@@ -266,14 +249,11 @@ fn a_proposal_to_lengthen_a_term_keeps_when_its_proposer_is_gone() {
     let right = CaseArchiving { date: START, term: CaseFileTerm::Months(360) };
     cluster
         .apply_ok("legal", corrections::propose_correction_command(Mistake::Archive(parse_id("C-1"), archived, right)));
-    let is_kept = run_under_old_and_new_rules(&cluster, |cluster| {
-        revoke_principal(cluster, "legal");
-        cluster.pass_time_and_tick(800 * DAY);
-        let is_told =
-            inboxes::inbox_of(cluster, "head").entries.iter().any(|entry| entry.kind == Kind::ApproveCorrection);
-        [cluster.refusal_to_dispose(1).is_some(), is_told]
-    });
-    assert_eq!(is_kept, [[false; 2], [true; 2]]);
+
+    revoke_principal(&mut cluster, "legal");
+    cluster.pass_time_and_tick(800 * DAY);
+    let is_told = inboxes::inbox_of(&cluster, "head").entries.iter().any(|entry| entry.kind == Kind::ApproveCorrection);
+    assert_eq!([cluster.refusal_to_dispose(1).is_some(), is_told], [true; 2]);
 }
 
 #[test]
@@ -287,10 +267,5 @@ fn the_evidence_of_a_case_on_offer_drops_out_of_its_disposal() {
     cluster.apply_ok("head", disposals::approve_disposal_command());
     let (reason, document) = ("管辖".to_owned(), String::new());
     cluster.apply_ok("legal", OfferCase { case: parse_id("C-1"), to: parse_id("U2"), reason, document }.into());
-    assert_eq!(
-        run_under_old_and_new_rules(&cluster, |cluster| cluster
-            .apply_as("custodian", disposals::execute_disposal_command())
-            .is_ok()),
-        [true, false]
-    );
+    assert!(cluster.apply_as("custodian", disposals::execute_disposal_command()).is_err());
 }

@@ -20,7 +20,6 @@ use strongroom_types::{CorrectionId, Reason, RecordSeq, UnitId};
 use crate::{
     fixture::{Cluster, DAY, item_id, parse_id, small_original_seal},
     lives::Dice,
-    recordings::run_under_old_and_new_rules,
     samples::activity_opening,
 };
 
@@ -196,18 +195,16 @@ fn r_000_21b_a_clip_of_two_visits_asks_about_the_one_that_nothing_keeps() {
 
 #[test]
 fn r_000_21b_clips_that_are_labelled_before_they_join_a_visit_ask_about_it_once() {
-    let counts = run_under_old_and_new_rules(&cluster_with_three_visits(), |cluster| {
-        for number in [5, 6, 7] {
-            cluster.apply_ok("station", seal_clip_command(number, None));
-            cluster.apply_ok("recorder", label(number, "接受投诉举报"));
-            cluster.apply_ok("recorder", attach(number, "A-3", false));
-        }
-        cluster.apply_ok("recorder", attach(7, "A-3", true));
-        cluster.pass_months(40);
-        assert!([5, 6, 7].iter().all(|number| cluster.refusal_to_dispose(*number).is_some()), "the question keeps all");
-        (notices(cluster).len(), prompt_counts_per_visit(cluster))
-    });
-    assert_eq!(counts, [(3, [0, 0, 0]), (1, [0, 0, 1])]);
+    let mut cluster = cluster_with_three_visits();
+    for number in [5, 6, 7] {
+        cluster.apply_ok("station", seal_clip_command(number, None));
+        cluster.apply_ok("recorder", label(number, "接受投诉举报"));
+        cluster.apply_ok("recorder", attach(number, "A-3", false));
+    }
+    cluster.apply_ok("recorder", attach(7, "A-3", true));
+    cluster.pass_months(40);
+    assert!([5, 6, 7].iter().all(|number| cluster.refusal_to_dispose(*number).is_some()), "the question keeps all");
+    assert_eq!((notices(&cluster).len(), prompt_counts_per_visit(&cluster)), (1, [0, 0, 1]));
 }
 
 #[test]
@@ -226,20 +223,19 @@ fn r_000_21b_keeping_one_clip_does_not_answer_for_the_others_that_joined_its_vis
 
 #[test]
 fn the_refusal_of_a_colleagues_clip_does_not_deny_that_it_is_of_the_visit() {
-    let causes = run_under_old_and_new_rules(&cluster_with_three_visits(), |cluster| {
-        cluster.apply_ok("station", seal_clip_command(5, None));
-        cluster.apply_ok("station", seal_clip_command(6, None));
-        cluster.apply_ok("recorder", attach(5, "A-3", false));
-        [5, 6].map(|number| {
-            let refusal = cluster.assert_refused(
-                "recorder",
-                crate::chains::standing_view_command(1, number),
-                Reason::ApprovalMissing,
-            );
-            refusal.message.render_english().contains("is in activity A-3")
-        })
+    let mut cluster = cluster_with_three_visits();
+    cluster.apply_ok("station", seal_clip_command(5, None));
+    cluster.apply_ok("station", seal_clip_command(6, None));
+    cluster.apply_ok("recorder", attach(5, "A-3", false));
+    let causes = [5, 6].map(|number| {
+        let refusal = cluster.assert_refused(
+            "recorder",
+            crate::chains::standing_view_command(1, number),
+            Reason::ApprovalMissing,
+        );
+        refusal.message.render_english().contains("is in activity A-3")
     });
-    assert_eq!(causes, [[false, false], [true, false]]);
+    assert_eq!(causes, [true, false]);
 }
 
 /// One random step. What it comes to is compared by the fixture: rows, records, and what an auditor makes of the records alone.

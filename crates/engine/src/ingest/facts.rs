@@ -8,7 +8,6 @@ use std::io;
 use bytes::Bytes;
 use strongroom_codec::seal::ItemKey;
 use strongroom_custody::{
-    base::rules::Rules,
     ingest::upload::{CommitProgress, UPLOADS},
     item::Description,
 };
@@ -41,29 +40,22 @@ struct Chunks {
     requests: mpsc::Sender<ChunkRequest>,
 }
 
-impl Engine {
-    /// Completes the description of an original that came in one call.
-    pub(super) async fn complete_small_description(
-        &self,
-        about: &mut Description,
-        data: &Bytes,
-    ) -> Result<(), Refusal> {
-        if !lacks_file_facts(about)
-            || !Rules::read(&*self.catalog.read_here()?).map_err(internal_refusal)?.completes_descriptions_on_receipt()
-        {
-            return Ok(());
-        }
-        let size_bytes = data.len() as u64;
-        let chunks = Chunks::new(data.clone(), mpsc::channel(1).0);
-        let content = run_blocking_if_large(data.len(), move || chunks.probe_media(size_bytes)).await;
-        if let Some(read) = content.and_then(|content| {
-            strongroom_media::complete_description(&sent_file_from_description(about), size_bytes, &content)
-        }) {
-            about.fill_from_file(read);
-        }
-        Ok(())
+/// Completes the description of an original that came in one call.
+pub(super) async fn complete_small_description(about: &mut Description, data: &Bytes) {
+    if !lacks_file_facts(about) {
+        return;
     }
+    let size_bytes = data.len() as u64;
+    let chunks = Chunks::new(data.clone(), mpsc::channel(1).0);
+    let content = run_blocking_if_large(data.len(), move || chunks.probe_media(size_bytes)).await;
+    if let Some(read) = content.and_then(|content| {
+        strongroom_media::complete_description(&sent_file_from_description(about), size_bytes, &content)
+    }) {
+        about.fill_from_file(read);
+    }
+}
 
+impl Engine {
     /// The complete description of an upload whose last step is durable, and about to be committed. `head` may be empty.
     pub(super) async fn completed_description(
         &self,
@@ -104,9 +96,6 @@ impl Engine {
         let Some(upload) = upload.filter(|row| row.recovers.is_none() && lacks_file_facts(&row.description)) else {
             return Ok(None);
         };
-        if !Rules::read(&*rows).map_err(internal_refusal)?.completes_descriptions_on_receipt() {
-            return Ok(None);
-        }
         Ok(Some((upload.description, Original::load_with_last_step(&*rows, last.item, size_bytes, &last.step)?)))
     }
 }

@@ -194,7 +194,7 @@ impl Engine {
         let mut drafts = Vec::new();
         for ((original, item), (key, wrapped)) in originals.iter().zip(items).zip(keys) {
             let mut open = self.build_open_command(item, original.offered.clone(), &wrapped);
-            self.complete_small_description(&mut open.description, &original.bytes.data).await?;
+            super::facts::complete_small_description(&mut open.description, &original.bytes.data).await;
             let seal = SealOriginal { open, step: CommittedChunks { runs: Vec::new() }, end: original.bytes.end };
             drafts.push(Draft {
                 key,

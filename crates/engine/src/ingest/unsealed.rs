@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 
 use strongroom_custody::{
     Actor, Command,
-    base::rules::Rules,
     organisation::{orphans, unsealed::AbandonOriginals},
     registers::freeze,
 };
@@ -36,10 +35,7 @@ impl Engine {
         if due.is_empty() {
             return Ok(());
         }
-        let may_abandon = self.read_rows(|rows| {
-            Ok(Rules::read(rows)?.erases_unsealed_originals() && freeze::current_freeze(rows)?.is_none())
-        })?;
-        if !may_abandon {
+        if self.read_rows(|rows| freeze::current_freeze(rows))?.is_some() {
             return Ok(());
         }
         let mut units = BTreeMap::<UnitId, Vec<ItemId>>::new();

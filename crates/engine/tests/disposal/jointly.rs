@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use strongroom_custody::{
     Fact, Record,
-    base::rules::{Rules, VERSION},
     disposal::{
         erasure::{CloseLost, ErasureSite, ReleaseSlots, SiteErasureState, joint},
         series::{CarryOutSeries, ProposeSeries},
@@ -43,9 +42,7 @@ impl World {
                     ..genesis.nodes[0].clone()
                 });
             }
-            let mut commands: Vec<_> = genesis.creation_commands().into_iter().map(|(command, _)| command).collect();
-            commands[0] = Command::Create(Rules::NEWEST.0, Box::new(genesis.create));
-            commands
+            genesis.creation_commands().into_iter().map(|(command, _)| command).collect()
         })
     }
 
@@ -62,7 +59,6 @@ impl World {
             avoid,
             avoid_disks: Vec::new(),
             whole: false,
-            mixes_districts: false,
         });
         let open = topology::read::open_volumes_of_all_classes(&self.rows).expect("reads");
         let mut seal = small_seal_command(number);
@@ -176,40 +172,29 @@ fn a_series_that_lies_on_all_nodes_leaves_as_many_records_on_a_hundred_as_on_ten
 
 #[test]
 fn a_disk_is_awaited_from_the_start_of_a_move_to_it_until_it_has_erased_what_a_move_left() {
-    for released_under in [5, Rules::NEWEST.0] {
-        let mut world = World::with_node_count(10);
-        let volume = world.seal_on_nodes(1, &[4, 6, 7]);
-        world.seal_on_nodes(2, &[1, 8, 9]);
-        assert_eq!(world.nodes_a_disposal_would_await(), [4, 6, 7].into());
+    let mut world = World::with_node_count(10);
+    let volume = world.seal_on_nodes(1, &[4, 6, 7]);
+    world.seal_on_nodes(2, &[1, 8, 9]);
+    assert_eq!(world.nodes_a_disposal_would_await(), [4, 6, 7].into());
 
-        world.apply_topology_command(topology::Command::SetNodeState { node: NodeId(4), state: NodeState::Draining });
-        world.apply_topology_command(topology::Command::PlanMoves(PlanMoves {
-            volumes: vec![volume],
-            ..PlanMoves::default()
-        }));
-        let planned = moves::move_of_volume(&world.rows, volume).expect("reads").expect("moves");
-        let (slot, planned_epoch, to) = (planned.slot, planned.planned_epoch, planned.to);
-        let both_ends = BTreeSet::from([4, 6, 7, to.node.0]);
-        assert_eq!(world.nodes_a_disposal_would_await(), both_ends, "while it is copied");
-        world.apply_topology_command(topology::Command::MoveSlot(SlotMove { volume, slot, planned_epoch, to }));
-        assert_eq!(world.nodes_a_disposal_would_await(), both_ends, "when it has moved");
-        world.apply_topology_command(topology::Command::EndMove { volume, whole: true });
-        assert_eq!(world.nodes_a_disposal_would_await(), both_ends, "when the old place is left");
+    world.apply_topology_command(topology::Command::SetNodeState { node: NodeId(4), state: NodeState::Draining });
+    world.apply_topology_command(topology::Command::PlanMoves(PlanMoves {
+        volumes: vec![volume],
+        ..PlanMoves::default()
+    }));
+    let planned = moves::move_of_volume(&world.rows, volume).expect("reads").expect("moves");
+    let (slot, planned_epoch, to) = (planned.slot, planned.planned_epoch, planned.to);
+    let both_ends = BTreeSet::from([4, 6, 7, to.node.0]);
+    assert_eq!(world.nodes_a_disposal_would_await(), both_ends, "while it is copied");
+    world.apply_topology_command(topology::Command::MoveSlot(SlotMove { volume, slot, planned_epoch, to }));
+    assert_eq!(world.nodes_a_disposal_would_await(), both_ends, "when it has moved");
+    world.apply_topology_command(topology::Command::EndMove { volume, whole: true });
+    assert_eq!(world.nodes_a_disposal_would_await(), both_ends, "when the old place is left");
 
-        VERSION.write(&mut world.rows, &(), &released_under);
-        let release = recorded_seq(world.apply_as_node(1, Custody::from(ReleaseSlots::default())).expect("releases"));
-        VERSION.write(&mut world.rows, &(), &Rules::NEWEST.0);
-        if released_under == 5 {
-            (1..=10).filter(|node| *node != 4).for_each(|node| world.note_disk_erasure(node, release));
-        }
-        assert_eq!(
-            world.nodes_a_disposal_would_await(),
-            both_ends,
-            "when its erasure is ordered under rules {released_under}"
-        );
-        world.note_disk_erasure(4, release);
-        assert_eq!(world.nodes_a_disposal_would_await(), [6, 7, to.node.0].into());
-    }
+    let release = recorded_seq(world.apply_as_node(1, Custody::from(ReleaseSlots::default())).expect("releases"));
+    assert_eq!(world.nodes_a_disposal_would_await(), both_ends, "when its erasure is ordered");
+    world.note_disk_erasure(4, release);
+    assert_eq!(world.nodes_a_disposal_would_await(), [6, 7, to.node.0].into());
 }
 
 #[test]
@@ -283,19 +268,38 @@ fn verifiers_that_cannot_count_a_joint_attestation_decline_a_single_batch_of_a_l
     assert_old_verifiers_cannot_read::<CertifiedDisposal>(&bytes);
 }
 
+/// Reads the execution of a joint attestation as release 0.3.0 recorded it: with counts of 0.
+struct WithCountsOfZero;
+
+impl UnknownPartsFinder for WithCountsOfZero {
+    fn unknown(&self, record: &[u8]) -> Vec<Unknown> {
+        CustodyRecordParser.unknown(record)
+    }
+}
+
+impl RecordReader<CertifiedDisposal> for WithCountsOfZero {
+    fn facts(
+        &self,
+        about: &CertifiedDisposal,
+        record: &[u8],
+    ) -> Result<<CertifiedDisposal as Provable>::Facts, FactsError> {
+        let mut record = Record::from_bytes(record).expect("a record");
+        if record.fact_as_text(Fact::Form).is_some_and(|form| form.contains("erasure.scope=joint")) {
+            record.facts.extend([(Fact::DiskCount, 0_u64.into()), (Fact::ReplicaCount, 0_u64.into())]);
+        }
+        RecordReader::facts(&CustodyRecordParser, about, &record.to_bytes())
+    }
+}
+
 #[test]
-fn a_series_that_rules_6_executed_is_still_certified_with_its_true_counts() {
+fn a_series_whose_execution_has_counts_of_0_is_verified_with_its_true_counts() {
     let mut world = World::with_node_count(10);
     world.seal_on_nodes(1, &[4, 6, 7]);
     world.seal_on_nodes(2, &[7, 8, 9]);
-    VERSION.write(&mut world.rows, &(), &6);
     world.execute_series(&[&[1], &[2]]);
-    VERSION.write(&mut world.rows, &(), &Rules::NEWEST.0);
     for bytes in world.close_and_build_certificates() {
         let counts = |verdict: CertificateVerdict| (verdict.disks_erased, verdict.replicas_clean);
-        assert_eq!(verify_certificate(&bytes, &CustodyRecordParser).map(counts), Some((5, 5)));
-        // These records cannot change, so `docs/verify.md` has to warn of this.
-        assert_eq!(verify_certificate(&bytes, &UP_TO_0_2_0).map(counts), Some((0, 0)));
+        assert_eq!(verify_certificate(&bytes, &WithCountsOfZero).map(counts), Some((5, 5)));
     }
 }
 

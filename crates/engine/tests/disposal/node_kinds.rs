@@ -26,11 +26,8 @@ fn node_join_request(storage: bool) -> NodeRequest {
     }
 }
 
-fn with_fourth_node(version: u32, request: &NodeRequest) -> World {
+fn with_fourth_node(request: &NodeRequest) -> World {
     let mut world = World::new();
-    rules::set_version(&mut world.rows, version).expect("reads");
-    // A disposal waits for the indexes of the new rules, which a tick fills.
-    world.pass_time(0);
     let propose = ProposeNode { request: request.to_bytes().into(), candidate: Candidate::default(), keys_of: None };
     let admission = recorded_seq(world.apply_as_role(Role::Ops, Box::new(propose).into()).expect("proposes"));
     let approve = ApproveNode { admission, candidate: Candidate::default() };
@@ -53,11 +50,11 @@ fn has_pending_erase_orders(world: &World) -> bool {
 
 #[test]
 fn only_a_nodes_own_word_after_its_attestations_makes_it_a_storage_node() {
-    let mut world = with_fourth_node(rules::NEWEST, &node_join_request(false));
+    let mut world = with_fourth_node(&node_join_request(false));
     let registration = node_join_request(true).to_registration(NODE, world.policy().origin()).expect("a registration");
     let confirms = |signer, turn| {
         let signed =
-            registrations::sign_update(CLUSTER, turn, &registration, rules::NEWEST, |word| sign_as_node(signer, word));
+            registrations::sign_update(CLUSTER, turn, &registration, rules::CURRENT, |word| sign_as_node(signer, word));
         Command::NodeSays(signed.into())
     };
     world.apply_as_role(Role::Ops, make_storage_node_command(NODE)).expect("orders");
@@ -77,18 +74,14 @@ fn only_a_nodes_own_word_after_its_attestations_makes_it_a_storage_node() {
 
 #[test]
 fn a_node_that_joins_as_a_storage_node_is_not_awaited_for_keys() {
-    // Replicas of earlier releases do not see the request's kind.
-    for (version, expected) in [(5, NodeKind::Catalogue), (6, NodeKind::Storage)] {
-        let mut world = with_fourth_node(version, &node_join_request(true));
-        world.propose_and_execute_disposal();
-        assert_eq!((kind(&world), has_pending_erase_orders(&world)), (expected, expected == NodeKind::Catalogue));
-    }
+    let mut world = with_fourth_node(&node_join_request(true));
+    world.propose_and_execute_disposal();
+    assert_eq!((kind(&world), has_pending_erase_orders(&world)), (NodeKind::Storage, false));
 }
 
 #[test]
 fn a_replaced_voter_keeps_the_catalogue_until_the_replacement_is_cosigned() {
     let mut world = World::new();
-    rules::set_version(&mut world.rows, rules::NEWEST).expect("reads");
     world.replace_voter_with(1, 4);
     let refusal =
         world.apply_as_role(Role::Ops, make_storage_node_command(NodeId(1))).expect_err("it has yet to cosign");

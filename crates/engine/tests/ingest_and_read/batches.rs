@@ -88,25 +88,21 @@ async fn a_bad_original_refuses_only_itself_and_leaves_no_shards() {
 
 #[tokio::test]
 async fn the_shards_of_originals_that_only_the_seal_refuses_are_ordered_erased_and_no_others() {
-    for rules in [6, 7] {
-        let cluster = Cluster::new().await;
-        cluster.catalog.set_rules(rules);
-        let quota = Quota { stored_bytes: None, daily_bytes: Some(15_000) };
-        let limit = SetQuota { holder: QuotaHolder::Principal(None), quota, reason: "r".to_owned() };
-        cluster.submit(actor_of_role(Role::Ops), limit.into()).await.expect("is set");
-        let (engine, batch) = (cluster.engine(), originals(&cluster, &[10_000, 10_001, 10_002, 10_003]).await);
-        let outcomes = engine.ingest_originals(&actor_of_role(Role::Station), &batch).await.expect("may ingest");
-        let sealed: BTreeSet<_> = outcomes.iter().flatten().map(|sealed| sealed.item).collect();
-        let left: Vec<_> = (&items_on_disks(&cluster) - &sealed).into_iter().map(EraseTarget::Item).collect();
-        assert!(!sealed.is_empty() && !left.is_empty(), "{outcomes:?}");
-        let ordered = async || {
-            engine.order_erasure_of_unsealed().await.expect("commits");
-            let orders = erasure::orders_after(&cluster.catalog.clone_rows(), None, 9).expect("reads");
-            Vec::from_iter(orders.iter().flat_map(|(_, order)| order.list.targets()).copied())
-        };
-        assert!(ordered().await.is_empty(), "a seal may still be under way");
-        cluster.clock.advance(60_000);
-        let expected = if rules == 7 { left } else { Vec::new() };
-        assert_eq!([ordered().await, ordered().await], [expected.clone(), expected]);
-    }
+    let cluster = Cluster::new().await;
+    let quota = Quota { stored_bytes: None, daily_bytes: Some(15_000) };
+    let limit = SetQuota { holder: QuotaHolder::Principal(None), quota, reason: "r".to_owned() };
+    cluster.submit(actor_of_role(Role::Ops), limit.into()).await.expect("is set");
+    let (engine, batch) = (cluster.engine(), originals(&cluster, &[10_000, 10_001, 10_002, 10_003]).await);
+    let outcomes = engine.ingest_originals(&actor_of_role(Role::Station), &batch).await.expect("may ingest");
+    let sealed: BTreeSet<_> = outcomes.iter().flatten().map(|sealed| sealed.item).collect();
+    let left: Vec<_> = (&items_on_disks(&cluster) - &sealed).into_iter().map(EraseTarget::Item).collect();
+    assert!(!sealed.is_empty() && !left.is_empty(), "{outcomes:?}");
+    let ordered = async || {
+        engine.order_erasure_of_unsealed().await.expect("commits");
+        let orders = erasure::orders_after(&cluster.catalog.clone_rows(), None, 9).expect("reads");
+        Vec::from_iter(orders.iter().flat_map(|(_, order)| order.list.targets()).copied())
+    };
+    assert!(ordered().await.is_empty(), "a seal may still be under way");
+    cluster.clock.advance(60_000);
+    assert_eq!([ordered().await, ordered().await], [left.clone(), left]);
 }

@@ -129,7 +129,6 @@ impl Cluster {
         .expect("a policy");
         let genesis = genesis(promise, disks, cluster, &origin, &policy, &cosigners);
         let catalog = MemoryCatalog::new(NodeId(1), system.clone(), log, cosigners);
-        catalog.use_newest_rules();
         for (command, idempotency) in genesis.creation_commands() {
             catalog.submit(Actor::Node(NodeId(1)), command, Some(idempotency)).await.expect("genesis is taken");
         }

@@ -60,10 +60,7 @@ fn sign_restore_order(mut order: RestoreOrder, by: &[Role]) -> RestoreOrder {
 
 /// With an upload that is under way, and everything cosigned.
 fn cluster_ready_to_restore() -> Cluster {
-    open_upload_and_cosign(Cluster::with_items())
-}
-
-fn open_upload_and_cosign(mut cluster: Cluster) -> Cluster {
+    let mut cluster = Cluster::with_items();
     let Command::Custody(strongroom_custody::Command::SealOriginal(SealOriginal { open, .. })) = seal_command(3) else {
         panic!("a seal")
     };
@@ -116,6 +113,25 @@ fn c3_two_people_begin_a_cluster_anew_and_nobody_else() {
 }
 
 #[test]
+fn a_restore_gives_earlier_rows_todays_rules_and_stops_at_later_ones() {
+    use strongroom_machine::rules::{CURRENT, stored_version};
+    let mut cluster = cluster_ready_to_restore();
+    let unsigned = unsigned_restore_order(&cluster);
+    let order = restore::restore_command(&sign_restore_order(unsigned.clone(), &[Role::Ops, Role::Security]));
+    VERSION.write(&mut cluster.rows, &(), &(CURRENT + 1));
+    Machine.apply(&mut cluster.rows, &order).expect_err("it stops");
+
+    VERSION.write(&mut cluster.rows, &(), &(CURRENT - 1));
+    for (command, is_done, version) in
+        [(restore::restore_command(&unsigned), false, CURRENT - 1), (order, true, CURRENT)]
+    {
+        let mut rows = Overlay::new(&cluster.rows);
+        let outcome = Machine.apply(&mut rows, &command).expect("reads").into_result();
+        assert_eq!((outcome.is_ok(), stored_version(&rows).expect("reads")), (is_done, version));
+    }
+}
+
+#[test]
 fn a_login_does_not_come_back_with_restored_rows() {
     let (mut cluster, key) = (cluster_ready_to_restore(), people::numbered_key_hash(NEW));
     let console = ConsoleAddress { principal: parse_id("console"), origin: "https://jlzx.example".to_owned() };
@@ -136,8 +152,7 @@ fn c4_a_certificate_quarantines_only_what_a_restore_has_brought_back() {
         keeping::standing::{self, AllowedReaders, ItemStatus},
         organisation::erased::{ErasureEvidence, QuarantineErased},
     };
-    let newest = LaterGenesisFields { kek: kek().id(), rules: Some(super::rules::NEWEST) };
-    let mut cluster = open_upload_and_cosign(Cluster::add_items(Cluster::with_genesis_extension(Some(&newest))));
+    let mut cluster = cluster_ready_to_restore();
     let shown = |cluster: &mut Cluster| {
         let shown_by = ErasureEvidence::Removal(strongroom_types::RemovalId(1));
         let command = strongroom_custody::Command::from(QuarantineErased { items: vec![item(1), item(9)], shown_by });

@@ -43,7 +43,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    NEWEST, for_each_logged_step, read_recorded_log,
+    for_each_logged_step, read_recorded_log,
     recording::{Rules, Step},
 };
 
@@ -78,19 +78,17 @@ fn every_signed_text_is_as_it_was_released() {
     assert!(new.is_empty(), "{} texts are new: add {listed} to tests/signed/{version}.txt", new.len());
 }
 
-/// The text of each command of the recorded logs, with the rows that it met, under the command's number.
+/// The text of each command of the recorded log, with the rows that it met, under the command's number.
 fn assent_lines_of_logged_commands() -> Vec<String> {
     let mut lines = Vec::new();
-    for log in (1..=NEWEST).filter_map(read_recorded_log) {
-        for_each_logged_step(&log, |rows, step| {
-            let Some(command) = custody_command_of_step(step) else { return };
-            let Some(text) = signed_decision::asked(rows, &command).expect("reads") else { return };
-            let stored = encode(&command);
-            let mut decoder = minicbor::Decoder::new(&stored);
-            let number = decoder.array().and_then(|_| decoder.u16()).expect("a command begins with its number");
-            lines.push(assent_line(&format!("command {number}"), &text));
-        });
-    }
+    for_each_logged_step(&read_recorded_log(), |rows, step| {
+        let Some(command) = custody_command_of_step(step) else { return };
+        let Some(text) = signed_decision::asked(rows, &command).expect("reads") else { return };
+        let stored = encode(&command);
+        let mut decoder = minicbor::Decoder::new(&stored);
+        let number = decoder.array().and_then(|_| decoder.u16()).expect("a command begins with its number");
+        lines.push(assent_line(&format!("command {number}"), &text));
+    });
     lines
 }
 
@@ -280,10 +278,10 @@ fn sample_restore_plan() -> RestorePlan {
     }
 }
 
-/// Of the first ledger in the first log. A node that is migrated later than the others must come to their root.
+/// Of the first ledger in the log, which is of data version 1. A node that is migrated later than the others must come to their root.
 fn migrated_root() -> TreeHash {
     let mut root = None;
-    for_each_logged_step(&read_recorded_log(1).expect("the first log"), |rows, _| {
+    for_each_logged_step(&read_recorded_log(), |rows, _| {
         if root.is_none() && tree::size(rows).expect("reads") > 0 {
             let mut migrated = Overlay::new(rows);
             migration::migrate_rows_from_data_version_1(&mut migrated, NODE, 7).expect("migrates");

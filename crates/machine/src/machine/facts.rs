@@ -7,7 +7,6 @@ use strongroom_custody::{
     Actor,
     base::{
         cluster::{self, CLUSTER},
-        rules::Rules,
         step::Stop,
     },
     disposal::{
@@ -240,11 +239,7 @@ fn refusal_if_host_name_taken(rows: &dyn Rows, new: &topology::Registration) -> 
         return Ok(None);
     }
     let hosts = Hosts::new(&new.client_address, &new.labels);
-    let away = if Rules::read(rows)?.frees_lost_node_host_names() {
-        topology::unreachable::unreachable_nodes_and_disks(rows)?
-    } else {
-        Vec::new()
-    };
+    let away = topology::unreachable::unreachable_nodes_and_disks(rows)?;
     let is_lost = |node| away.iter().any(|row| row.lost && row.part == topology::NodeOrDisk { node, disk: None });
     let others = nodes_not_removed(rows)?.into_iter().filter(|node| node.id != new.id && !is_lost(node.id));
     let mut taken = others.filter_map(|node| {

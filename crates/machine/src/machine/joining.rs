@@ -1,6 +1,6 @@
 //! Turns the request of a machine that joins into a command of the topology.
 
-use strongroom_custody::base::{cluster::CLUSTER, rules::Rules};
+use strongroom_custody::base::cluster::CLUSTER;
 use strongroom_ledger::KeyName;
 use strongroom_topology as topology;
 use strongroom_types::{
@@ -18,8 +18,6 @@ pub(super) fn registration_from_request(
 ) -> Result<Result<topology::Registration, Refusal>, RowError> {
     let Some(cluster) = CLUSTER.read(rows, &())? else { return Ok(Err(Refusal::not_found(Message::term("cluster")))) };
     let request = match NodeRequest::from_bytes(request) {
-        // Earlier releases do not see the field. The node that takes the call refuses such a request under their rules.
-        Ok(request) if Rules::read(rows)?.0 < topology::kinds::FIRST_RULES => NodeRequest { storage: false, ..request },
         Ok(request) => request,
         Err(error) => return Ok(Err(Refusal::invalid(error))),
     };

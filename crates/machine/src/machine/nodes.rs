@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_custody::{
     Actor, Fact, Record, RecordedActor, Value,
-    base::{clock, rules::Rules},
+    base::{clock, record::message_as_fact},
     ingest::upload,
     item::manifest::ManifestRun,
     organisation::maintenance,
@@ -105,7 +105,7 @@ pub(super) fn apply_signed_node_update(
     by: NodeId,
     signed: &[u8],
 ) -> Result<Outcome, RowError> {
-    let Said { turn, update, rules, kind } = match registrations::verify_update(rows, signed)? {
+    let Said { turn, update, kind } = match registrations::verify_update(rows, signed)? {
         Ok(said) => said,
         Err(refusal) => return refuse_and_record_before_custody(rows, envelope, refusal),
     };
@@ -120,7 +120,6 @@ pub(super) fn apply_signed_node_update(
     let outcome = apply_and_record_topology(rows, envelope, by, &topology::Command::UpdateNode(update))?;
     if let Outcome::Done(_) = outcome {
         registrations::TURNS.write(rows, &node, &turn);
-        rules::store_reported_version(rows, node, rules)?;
         before.map_or(Ok(()), |before| media::await_new_disks(rows, &before))?;
         media::update_removed_and_awaited_media(rows)?;
         if let Some(kind) = kind {
@@ -130,28 +129,10 @@ pub(super) fn apply_signed_node_update(
     Ok(outcome)
 }
 
-/// Raises the rules version, with a record, if every awaited node supports a newer one. It applies from the next entry.
-pub(super) fn raise_rules_version_if_supported(
-    rows: &mut dyn Rows,
-    envelope: &CommandEnvelope,
-    awaited: rules::AwaitedNodes,
-) -> Result<(), RowError> {
-    let (before, Some(now)) = (rules::version_in_force(rows)?, rules::next_supported_version(rows, awaited)?) else {
-        return Ok(());
-    };
-    rules::set_version(rows, now)?;
-    media::update_removed_and_awaited_media(rows)?;
-    append_state_record(rows, envelope, Rules(before).message_as_fact(&msg!("state-rules-raised", before, now)))
-}
-
 /// Records the version of the rules that a new cluster starts on.
 pub(super) fn record_initial_rules_version(rows: &mut dyn Rows, envelope: &CommandEnvelope) -> Result<(), RowError> {
-    let rules = Rules::read(rows)?;
-    append_state_record(rows, envelope, rules.message_as_fact(&msg!("state-rules-first", version = rules.0)))
-}
-
-fn append_state_record(rows: &mut dyn Rows, envelope: &CommandEnvelope, state: Value) -> Result<(), RowError> {
     let Actor::Node(by) = &envelope.actor else { return Ok(()) };
+    let state = message_as_fact(&msg!("state-rules-first", version = rules::CURRENT));
     let facts = BTreeMap::from([(Fact::State, state)]);
     let record =
         build_node_record(*by, clock::read(rows)?.clamp_wall_time(envelope.wall), Act::NodeChange, Vec::new(), facts);
@@ -177,8 +158,7 @@ fn apply_and_record_topology(
             None => rows.remove(table, &key),
         }
     }
-    let rules = Rules::read(rows)?;
-    let records: Vec<_> = applied.events.iter().map(|event| event_record(rules, event, node, wall)).collect();
+    let records: Vec<_> = applied.events.iter().map(|event| event_record(event, node, wall)).collect();
     append_records(rows, &envelope.seed, &records)?;
     Ok(Outcome::Done(Answer::Topology(applied.answer)))
 }
@@ -350,7 +330,7 @@ pub(super) const fn is_refusal_recorded(command: &topology::Command) -> bool {
     }
 }
 
-fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMillis) -> Record {
+fn event_record(event: &topology::Event, by: NodeId, wall: UnixMillis) -> Record {
     use topology::Event;
     let text = |nodes: &[NodeId]| nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ");
     let facts: BTreeMap<Fact, Value> = match event {
@@ -368,30 +348,23 @@ fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMil
         ]),
         Event::NodeUpdated { node, disks } => BTreeMap::from([
             (Fact::Node, node.to_string().into()),
-            (Fact::State, rules.message_as_fact(&msg!("state-disk-count", count = disks.len()))),
+            (Fact::State, message_as_fact(&msg!("state-disk-count", count = disks.len()))),
         ]),
         Event::NodeStateChanged { node, from, to } => BTreeMap::from([
             (Fact::Node, node.to_string().into()),
-            (
-                Fact::State,
-                rules.message_as_fact(&msg!("state-changed", from = Message::term(from), to = Message::term(to))),
-            ),
+            (Fact::State, message_as_fact(&msg!("state-changed", from = Message::term(from), to = Message::term(to)))),
         ]),
         Event::KindChanged { node, from, to } => node_or_disk_facts(
             &NodeOrDisk { node: *node, disk: None },
-            rules.message_as_fact(&msg!(
-                "state-changed",
-                from = Message::term(from.name()),
-                to = Message::term(to.name())
-            )),
+            message_as_fact(&msg!("state-changed", from = Message::term(from.name()), to = Message::term(to.name()))),
         ),
         Event::VoterSetChanged { from, to } => BTreeMap::from([
             (Fact::Node, text(to).into()),
-            (Fact::State, rules.message_as_fact(&msg!("state-voters-changed", voters = text(from)))),
+            (Fact::State, message_as_fact(&msg!("state-voters-changed", voters = text(from)))),
         ]),
         Event::ClassDefined { name, promise, widest } => BTreeMap::from([(
             Fact::State,
-            rules.message_as_fact(&msg!(
+            message_as_fact(&msg!(
                 "state-class-defined",
                 class = name,
                 durability = Message::term(promise),
@@ -399,10 +372,10 @@ fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMil
             )),
         )]),
         Event::PartLost { part, since } => {
-            node_or_disk_facts(part, rules.message_as_fact(&msg!("state-lost-since", time = since)))
+            node_or_disk_facts(part, message_as_fact(&msg!("state-lost-since", time = since)))
         }
         Event::VolumeAbandoned { volume } => {
-            BTreeMap::from([(Fact::State, rules.message_as_fact(&msg!("state-volume-abandoned", volume)))])
+            BTreeMap::from([(Fact::State, message_as_fact(&msg!("state-volume-abandoned", volume)))])
         }
         Event::PartBack { part } => node_or_disk_facts(part, "back".into()),
         Event::DiskStateChanged { node, disk, state } => {
@@ -416,7 +389,7 @@ fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMil
             (Fact::Finding, bad.kind.name().into()),
             (
                 Fact::State,
-                rules.message_as_fact(&msg!(
+                message_as_fact(&msg!(
                     "state-shard-place",
                     chunk = bad.chunk,
                     volume = bad.volume,

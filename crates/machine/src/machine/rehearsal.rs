@@ -20,7 +20,6 @@ use super::facts::add_cluster_facts_to_command;
 use crate::{
     confined::{self, Panicked},
     error::internal_refusal,
-    rules,
 };
 
 /// A decision that is about to be signed.
@@ -34,7 +33,6 @@ pub struct DecisionDryRun {
 impl DecisionDryRun {
     /// Refuses what the rules would refuse, apart from a missing signature.
     pub fn check_allowed(rows: &dyn Rows, caller: KeyHash, wall: UnixMillis, command: &Command) -> Result<(), Stop> {
-        rules::require_version_in_force(rules::version_in_force(rows)?, command.first_rules().0)?;
         let tried = confined::run_rules_atomically(&mut Overlay::new(rows), |rows| {
             let filled = add_cluster_facts_to_command(rows, &Actor::Client(caller), command)?;
             Ok(filled.map(|filled| dry_run::simulate_command(rows, caller, wall, filled.as_ref().unwrap_or(command))))

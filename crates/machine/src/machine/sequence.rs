@@ -19,7 +19,6 @@ use strongroom_types::{
 use crate::{
     confined::{self, Panicked},
     error::internal_refusal,
-    rules,
 };
 
 pub struct DryRunSequence<'a> {
@@ -42,7 +41,6 @@ impl<'a> DryRunSequence<'a> {
 
     /// Decides the next command as if it were signed under this key. A refused one changes nothing.
     pub fn decide_as_if_signed(&mut self, command: &Command, key: IdempotencyKey) -> Result<Answer, Stop> {
-        rules::require_version_in_force(rules::version_in_force(self.rows())?, command.first_rules().0)?;
         let actor = self.actor.clone();
         let wall = self.wall;
         let next_seq = RecordSeq(tree::size(self.rows())?);

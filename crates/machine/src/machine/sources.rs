@@ -1,8 +1,7 @@
 //! Names the caller's address in the records of logins, views, copies and refusals.
 
-use strongroom_custody::{Fact, Record, base::rules::Rules};
+use strongroom_custody::{Fact, Record};
 use strongroom_profile::act::Act;
-use strongroom_types::rows::{RowError, Rows};
 
 use super::CommandEnvelope;
 
@@ -11,17 +10,10 @@ const NAMED: [Act; 5] = [Act::LoginOpen, Act::LoginSso, Act::ViewBegin, Act::Ses
 /// The longest IPv6 address.
 const ADDRESS_BYTES_MAX: usize = 45;
 
-pub(super) fn add_caller_address(
-    rows: &dyn Rows,
-    envelope: &CommandEnvelope,
-    records: &mut [Record],
-) -> Result<(), RowError> {
+pub(super) fn add_caller_address(envelope: &CommandEnvelope, records: &mut [Record]) {
     let source = envelope.idempotency.as_ref().and_then(|call| call.source.as_ref());
-    let Some(source) = source.filter(|source| source.len() <= ADDRESS_BYTES_MAX) else { return Ok(()) };
+    let Some(source) = source.filter(|source| source.len() <= ADDRESS_BYTES_MAX) else { return };
     for record in records.iter_mut().filter(|record| record.refused.is_some() || NAMED.contains(&record.act)) {
-        if Rules::read(rows)?.records_caller_addresses() {
-            record.facts.entry(Fact::Source).or_insert_with(|| source.into());
-        }
+        record.facts.entry(Fact::Source).or_insert_with(|| source.into());
     }
-    Ok(())
 }

@@ -10,7 +10,6 @@ use strongroom_custody::{Command, base::step::Stop, command};
 use strongroom_machine::{
     Idempotency,
     machine::{DecisionDryRun, stored_outcome_for_retry},
-    rules,
 };
 use strongroom_profile::act::Act;
 use strongroom_proto::{
@@ -115,7 +114,6 @@ impl Caller {
         if let Some(outcome) = stored_outcome_for_retry(rows, &self.actor(), idempotency)? {
             return Ok(outcome.into_result().map(|_| String::new())?);
         }
-        rules::require_version_in_force(rules::version_in_force(rows)?, command.first_rules().0)?;
         let node = &self.edge.node;
         let key = &idempotency.key;
         let rehearsal =
@@ -177,7 +175,7 @@ calls! {
 }
 
 macro_rules! signed_calls {
-    ($($_number:tt $name:ident $_module:tt $_rule:tt $_boxed:tt $_since:tt $_act:tt $_about:tt $_answer:tt $_disk:tt [$($signed:tt)?];)*) => {
+    ($($_number:tt $name:ident $_module:tt $_rule:tt $_boxed:tt $_act:tt $_about:tt $_answer:tt $_disk:tt [$($signed:tt)?];)*) => {
         const SIGNED_CALLS: &[&[&str]] = &[$($(signed_calls!(@of $name $signed),)?)*];
     };
     (@of $name:ident $_signed:tt) => { command::$name::CALLS };

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost::Message as _;
 use strongroom_custody::{
-    base::{cluster::newest_first_key, rules::Rules},
+    base::cluster::newest_first_key,
     disposal::{self, removal},
     field::{long_term, naming::ItemNamer, unassigned},
     ingest::quarantine,
@@ -391,13 +391,11 @@ fn list_items(look: &ReadContext<'_>, asked: ListItemsRequest) -> Result<ListIte
     Ok(ListItemsResponse { items, next_page_token })
 }
 
-/// Whether a list may read [`ITEMS_BY_AGE`]. Nodes of earlier releases would misread its tokens, and a list that began by unit goes on so.
+/// Whether a list may read [`ITEMS_BY_AGE`]. A list that began by unit goes on so.
 fn may_use_age_index(rows: &dyn Rows, token: &[u8]) -> Result<bool, RowError> {
     let ends_in_position =
         token.iter().position(|byte| *byte == 0).is_none_or(|end| token.len() - end - 1 == size_of::<IndexPosition>());
-    Ok(ends_in_position
-        && Rules::read(rows)?.tracks_item_status_and_holder_copies()
-        && filing::is_index_complete(rows)?)
+    Ok(ends_in_position && filing::is_index_complete(rows)?)
 }
 
 /// The items of an activity; `None` if stations have sent too many under its number.

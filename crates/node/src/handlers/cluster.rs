@@ -80,8 +80,6 @@ service! { cluster_service_server::ClusterService, caller, asked;
     show_repair(ShowRepairRequest) => {
         caller.read_authorized(Act::ClusterStatus, asked, |look, _| machines::show_repair_status(look.node, look.rows)).await?
     };
-    hold_rules(HoldRulesRequest) => upgrade::hold_rules_version(&caller, asked).await?;
-    commit_rules(CommitRulesRequest) => upgrade::commit_rules_version(&caller, asked).await?;
     list_work(ListWorkRequest) => caller.read_authorized(Act::ClusterStatus, asked, work::list).await?;
     limit_line(LimitLineRequest) records lines::parse_bandwidth_limit_command(asked)?;
     plan_span(PlanSpanRequest) => caller.read_authorized(Act::ClusterStatus, asked, lines::plan_volume_span).await?;
@@ -97,14 +95,11 @@ service! { cluster_service_server::ClusterService, caller, asked;
     list_quotas(ListQuotasRequest) => caller.read_authorized(Act::ClusterStatus, asked, quota::list).await?;
     list_voter_changes(ListVoterChangesRequest) => caller.read_authorized(Act::ClusterStatus, asked, list_voter_changes).await?;
     list_scrubs(ListScrubsRequest) => caller.read_authorized(Act::ClusterStatus, asked, list_scrubs).await?;
-    propose_node(ProposeNodeRequest) records {
-        kinds::check_storage_node_supported(&caller, &asked.request).await?;
-        Box::new(ProposeNode {
-            request: asked.request.to_vec().into(),
-            candidate: Candidate::default(),
-            keys_of: (asked.keys_of_node_id != 0).then_some(NodeId(asked.keys_of_node_id)),
-        })
-    };
+    propose_node(ProposeNodeRequest) records Box::new(ProposeNode {
+        request: asked.request.to_vec().into(),
+        candidate: Candidate::default(),
+        keys_of: (asked.keys_of_node_id != 0).then_some(NodeId(asked.keys_of_node_id)),
+    });
     approve_node(ApproveNodeRequest) records Box::new(ApproveNode {
         admission: RecordSeq(asked.proposal_record_seq),
         candidate: Candidate::default(),
@@ -195,16 +190,14 @@ pub(super) fn show_status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Resul
     let shown = nodes.iter().filter(|row| row.state != NodeState::Removed);
     let concerns = machines::status_concerns(look, &nodes, &risks, repair_queue)?;
     let shown = shown.map(|row| node_status(node, rows, row, &raft)).collect::<Result<Vec<_>, _>>()?;
-    let rules_version = rules::version_in_force(rows)?;
     Ok(ShowStatusResponse {
         cluster_id: cluster.cluster.into(),
-        rules_version: Some(rules_version),
-        upgrade: Some(upgrade::rules_hold_and_index_progress(node, rows)?),
+        rules_version: Some(rules::CURRENT),
+        upgrade: Some(upgrade::index_progress(node, rows)?),
         lost_item_ids: strongroom_custody::item::loss::list_not_written_off(rows, LOST_NAMED_MAX)?
             .into_iter()
             .map(Into::into)
             .collect(),
-        rules_held_back_by: crate::version::nodes_blocking_upgrade(rules_version, &shown),
         nodes: shown,
         volumes: newest_unretired_volumes(rows)?
             .iter()
@@ -312,7 +305,7 @@ fn node_status(node: &Node, rows: &dyn Rows, row: &NodeRow, raft: &MetastoreMetr
         certificates_end_unix_ms: answer.as_ref().map_or(0, |answer| answer.certificates_end_unix_ms),
         commit: text_or_empty(answer.as_ref().map(|answer| &answer.commit)),
         data_version: answer.as_ref().and_then(|answer| answer.data_version),
-        rules_version: Some(rules::hold::supported_version(rows, row)?),
+        rules_version: answer.as_ref().and_then(|answer| answer.rules_version),
         clock_offset_ms: answer.as_ref().and_then(|answer| answer.clock_offset_ms),
         view_known: answer.is_some(),
         unreached_nodes: to_strings(answer.iter().flat_map(|answer| &answer.unreached_node_ids).map(|id| NodeId(*id))),

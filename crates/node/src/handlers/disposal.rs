@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use prost::Message as _;
 use strongroom_custody::{
-    base::{cluster::newest_first_key, rules::Rules, step::DisposalStepRow},
+    base::{cluster::newest_first_key, step::DisposalStepRow},
     disposal::{
         self, BatchItemRow, BatchRow, BatchState, DISPOSAL_BY_ITEM, DISPOSALS, ExecutionRow, ItemFate, ProposedItem,
         erasure::{self, ErasureSite, SiteErasureRow, SiteErasureState, closing, removed},
@@ -438,7 +438,7 @@ fn batch_item_to_wire(
         let mut verdict = read_sealed(look.rows, id).and_then(|item| keepers.refuse_if_kept(id, &item, now));
         // Like its restrictions, this is told only to those whose rights reach the item.
         if verdict.is_ok() && item_rights::may_access_stored_or_gone_item(look, id)? {
-            verdict = disposal::refuse_change_since_proposal(look.rows, Rules::read(look.rows)?, batch, id, row);
+            verdict = disposal::refuse_change_since_proposal(look.rows, batch, id, row);
         }
         item.kept = match verdict {
             Ok(()) => None,

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use strongroom_custody::{
     Fact, aliases,
-    base::{clock, rules::Rules},
+    base::clock,
     disposal::removal,
     item::{self, ITEMS, ITEMS_BY_UNIT, ItemRow, query::HoldQuery, recording::Recording, trace},
     keeping::{
@@ -46,8 +46,6 @@ async fn preview(caller: Caller, asked: PreviewHoldRequest) -> Result<PreviewHol
     let scope = parse_scope(asked.scope)?;
     let known = |look: &ReadContext<'_>, scope: &HoldScope| {
         scope.refuse_empty()?;
-        // Earlier rules would count as if the words were not there.
-        strongroom_machine::rules::require_version_in_force(Rules::read(look.rows)?.0, scope.min_rules_version().0)?;
         if scope.queries.iter().any(|query| query.from.zip(query.to).is_some_and(|(from, to)| from >= to)) {
             return Err(Stop::from(Refusal::invalid(msg!("query-times-reversed"))));
         }
@@ -153,7 +151,6 @@ struct Count<'a> {
     keepers: ReasonsToKeep<'a, dyn Rows + 'a>,
     /// Only items of this principal's unit are counted.
     who: &'a PrincipalRow,
-    has_recordings: bool,
     seen: BTreeSet<ItemId>,
     counts: Counts,
 }
@@ -166,19 +163,12 @@ impl<'a> Count<'a> {
     ) -> Result<Counts, Stop> {
         let seen = BTreeSet::new();
         let counts = Counts::default();
-        let mut count = Self {
-            rows,
-            keepers: ReasonsToKeep::load(rows)?,
-            who,
-            seen,
-            counts,
-            has_recordings: Rules::read(rows)?.protects_whole_recordings(),
-        };
+        let mut count = Self { rows, keepers: ReasonsToKeep::load(rows)?, who, seen, counts };
         for item in &scope.items {
             count.count_item_with_recording(*item)?;
         }
         let mut activities = &hold::activities_of_scope(rows, scope)? | of_gone;
-        if scope.whole_activities && count.has_recordings {
+        if scope.whole_activities {
             for item in &scope.items {
                 activities.extend(shared::activities_of_recording(rows, *item)?);
             }
@@ -207,9 +197,7 @@ impl<'a> Count<'a> {
 
     /// Counts an item, which may be gone, with its recording.
     fn count_item_with_recording(&mut self, id: ItemId) -> Result<(), RowError> {
-        let members =
-            if self.has_recordings { Recording::load(self.rows, id)?.stored_members().collect() } else { vec![id] };
-        for member in members {
+        for member in Recording::load(self.rows, id)?.stored_members() {
             ITEMS.read(self.rows, &member)?.map_or(Ok(()), |row| self.tally_item(member, &row))?;
         }
         Ok(())
@@ -252,7 +240,7 @@ impl<'a> Count<'a> {
             selector.matching_query_indexes(rows, (id, row), &shared::all_activities_of_item(rows, id, row)?)
         };
         let mut found = of(id, row)?;
-        if self.has_recordings && row.has_returned_after_disposal() {
+        if row.has_returned_after_disposal() {
             for (gone, _) in Recording::load(rows, id)?.iter().filter(|(_, member)| !member.is_stored) {
                 if let Some(was) = trace::read_item_or_trace(rows, gone)? {
                     found.extend(of(gone, &was.item)?);

@@ -7,20 +7,18 @@ use std::{pin::pin, time::Duration};
 
 use minicbor::bytes::ByteVec;
 use strongroom_custody::{
-    base::rules::Rules,
     field::device::units,
     item::{self, Description, DeviceProof, derived::Derivation},
     keeping::{self, transfer::check_rights_over_item},
 };
 use strongroom_engine::{
-    Snapshot,
     ingest::{AnnouncedDigests, OfferedOriginal, SealedItem, UploadStream},
     loss::ItemCheckResult,
 };
-use strongroom_machine::{Idempotency, error::internal_refusal};
+use strongroom_machine::Idempotency;
 use strongroom_profile::derived::Method;
 use strongroom_proto::ingest::{upload_response::Part, *};
-use strongroom_types::{Cite, Rule, media_facts::Finding};
+use strongroom_types::{Cite, Rule};
 use tokio::{sync::mpsc, time::Instant};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
@@ -68,19 +66,16 @@ service! { ingest_service_server::IngestService, caller, asked;
     }
 }
 
-pub(super) async fn parse_open_upload_request(
-    caller: &Caller,
-    asked: OpenUploadRequest,
-) -> Result<OfferedOriginal, Refusal> {
+pub(super) fn parse_open_upload_request(asked: OpenUploadRequest) -> Result<OfferedOriginal, Refusal> {
     if asked.size_bytes.is_some_and(|size| size > limits::ORIGINAL_BYTES_MAX) {
         let told = msg!("upload-size-field-too-large", max = limits::ORIGINAL_BYTES_MAX);
         return Err(Refusal::invalid(told));
     }
-    Ok(OfferedOriginal { size_bytes: asked.size_bytes, ..parse_offered_original(caller, asked.original).await? })
+    Ok(OfferedOriginal { size_bytes: asked.size_bytes, ..parse_offered_original(asked.original)? })
 }
 
 async fn open_upload(caller: Caller, asked: OpenUploadRequest) -> Result<OpenUploadResponse, Stop> {
-    let description = parse_open_upload_request(&caller, asked).await?;
+    let description = parse_open_upload_request(asked)?;
     let opened = caller.engine().open_upload(caller.actor(), description, caller.idempotency()?).await?;
     Ok(OpenUploadResponse {
         item_id: opened.item.into(),
@@ -337,45 +332,14 @@ fn check_data_size(data: UploadData) -> Result<UploadData, Status> {
     Err(report_refusal_as_status(&refusal))
 }
 
-async fn parse_offered_original(
-    caller: &Caller,
-    original: Option<OriginalDescription>,
-) -> Result<OfferedOriginal, Refusal> {
+fn parse_offered_original(original: Option<OriginalDescription>) -> Result<OfferedOriginal, Refusal> {
     let recovers =
         original.as_ref().map(|sent| convert::parse_optional_fixed_bytes("recovers_item_id", &sent.recovers_item_id));
-    let mut offered = OfferedOriginal {
+    Ok(OfferedOriginal {
         recovers: recovers.transpose()?.flatten(),
         description: parse_description(original)?,
         size_bytes: None,
-    };
-    // Nodes of earlier releases would store the item without its facts, and the replicas would differ.
-    let is_stored = |rows: Snapshot| Rules::read(&*rows).map(Rules::knows_media_facts).map_err(internal_refusal);
-    // A takeover needs its facts, so older rules refuse it instead.
-    let may_lack_facts = offered.description.facts.is_some() && !offered.description.is_from_old_store();
-    if may_lack_facts && !is_stored(caller.local_rows()?)? && !is_stored(caller.rows_without_access_check().await?)? {
-        offered.description.facts = None;
-    }
-    // A device's time never causes a refusal, so older rules versions get the closest finding that they know.
-    if let Some(facts) = &mut offered.description.facts
-        && facts.findings.contains(&Finding::FirstChapterTime)
-        && !Rules::read(&*caller.rows_without_access_check().await?)
-            .map_err(internal_refusal)?
-            .knows_chapters_and_tracks()
-    {
-        facts.findings.remove(&Finding::FirstChapterTime);
-        facts.findings.insert(Finding::TimesDisagree);
-    }
-    // Footage must not wait for an upgrade to end. Until then it is sealed as not checked, as an older node would seal it.
-    if let Some(facts) = &mut offered.description.facts
-        && facts.dark_and_silent_stretches().next().is_some()
-        && !Rules::read(&*caller.local_rows()?).map_err(internal_refusal)?.stores_dark_and_silent_spans()
-        && !Rules::read(&*caller.rows_without_access_check().await?)
-            .map_err(internal_refusal)?
-            .stores_dark_and_silent_spans()
-    {
-        (facts.dark, facts.silent) = (None, None);
-    }
-    Ok(offered)
+    })
 }
 
 fn parse_description(original: Option<OriginalDescription>) -> Result<Description, Refusal> {

@@ -71,7 +71,7 @@ fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesRe
     let (losses, next_page_token) = page.fill_from_table(look.rows, &LOSSES, &(), |_, row| {
         let item = item::read_sealed(look.rows, row.item)?;
         let is_wanted = (asked.written_off_too || !row.is_written_off())
-            && !loss::is_explained_by_erasure(look.rows, &item)?
+            && !item.was_erased_before_restore()
             && unit.as_ref().is_none_or(|unit| *unit == item.description.unit)
             && check_rights_over_item(look.rows, &look.principal, row.item, &item).is_ok();
         if !is_wanted {

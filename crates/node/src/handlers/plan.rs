@@ -70,15 +70,15 @@ async fn intercept_step_command(caller: &Caller, head: &Request<()>, step: Step)
         step::Call::RegisterPeople(asked) => {
             edge.register_people(build_intercepted_request(head, &slot, asked)).await.err()
         }
-        step::Call::Upload(asked) => return placeholder_seal_command(caller, asked).await,
+        step::Call::Upload(asked) => return placeholder_seal_command(caller, asked),
     };
     slot.command().ok_or_else(|| status::to_refusal(&ended.expect("an intercepted call commits nothing")))
 }
 
 /// The seal of an original without bytes. The caller names no digest, or it could ask without a record whether the
 /// cluster knows a file as a secret.
-async fn placeholder_seal_command(caller: &Caller, asked: OpenUploadRequest) -> Result<Command, Refusal> {
-    let offered = super::ingest::parse_open_upload_request(caller, asked).await?;
+fn placeholder_seal_command(caller: &Caller, asked: OpenUploadRequest) -> Result<Command, Refusal> {
+    let offered = super::ingest::parse_open_upload_request(asked)?;
     let node = &caller.edge.node;
     let open = OpenUpload {
         item: ItemId::new(node.system.random_bytes()),

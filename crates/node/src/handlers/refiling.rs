@@ -3,7 +3,6 @@
 
 use strongroom_custody::{
     Answer,
-    base::rules::Rules,
     field::{activity, owner::OwningUnitFinder},
     ingest::refiling,
     item::{self, ITEMS_BY_UNIT},
@@ -38,8 +37,6 @@ pub(super) fn list_misfiled_items(
     let rows = look.rows;
     let now = look.now()?;
     let owners = OwningUnitFinder::default();
-    // An empty list would say that nothing is misfiled.
-    strongroom_machine::rules::require_version_in_force(Rules::read(rows)?.0, 6)?;
     let page = Page::from_request(asked.page_size, &asked.page_token);
     let (items, next_page_token) = page.fill_from_table(rows, &ITEMS_BY_UNIT, &(), |_, id| {
         let row = item::read_sealed(rows, id)?;

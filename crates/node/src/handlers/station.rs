@@ -1,7 +1,6 @@
 //! Ingest stations. The rules are in `custody::field::station` and `custody::field::device::docking`.
 
 use strongroom_custody::{
-    base::rules::Rules,
     field::{
         device::{self, history, numbers, row::DeviceLocation},
         station::{self, Concern, StationRow},
@@ -42,21 +41,16 @@ fn parse_report_command(sent: StationReport) -> Result<ReportStation, Refusal> {
 fn list_device_roster(look: &ReadContext<'_>, asked: ListRosterRequest) -> Result<ListRosterResponse, Stop> {
     let unit: UnitId = convert::parse_text("unit_id", &asked.unit_id)?;
     require_within_unit(&look.principal, &unit)?;
-    // A station makes this call first. Refusing it makes the station keep its footage until the cluster's rules version
-    // accepts the station's commands.
-    let rules = Rules::read(look.rows)?;
-    strongroom_machine::rules::require_version_in_force(rules.0, 4)?;
     let unit = unit::current_successor(look.rows, &unit)?.id;
     let formers = unit::former_units(look.rows, &unit)?;
     let page = Page::from_request(asked.page_size, &asked.page_token);
     let (devices, next_page_token) = page.fill_from_table(look.rows, &DEVICES, &(), |_, row| {
-        let place = device::read_custody_row(look.rows, &row.id)?.place;
-        let is_own = row.unit == unit || formers.contains(&row.unit);
-        // Even earlier rules list the sealed devices of every unit: no station may take a suspected state secret.
-        let sealed = history::is_under_seal(look.rows, &row.id, &place)?;
-        if !row.device_type.is_recording_device() || !(rules.attributes_by_device_register() || is_own || sealed) {
+        if !row.device_type.is_recording_device() {
             return Ok(None);
         }
+        let place = device::read_custody_row(look.rows, &row.id)?.place;
+        let is_own = row.unit == unit || formers.contains(&row.unit);
+        let sealed = history::is_under_seal(look.rows, &row.id, &place)?;
         Ok(Some(RosterDevice {
             device_id: row.id.to_string(),
             numbers: to_strings(numbers::device_numbers(look.rows, &row.id)?),

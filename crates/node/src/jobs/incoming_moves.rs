@@ -207,13 +207,7 @@ mod tests {
         let class = ClassRow { name, promise: DurabilityPolicy::SurviveNode, widest };
         apply_expecting_success(&mut rows, &Command::DefineClass(class.clone()));
         for avoid in [[2, 5], [4, 5]].map(|nodes| nodes.map(NodeId).to_vec()) {
-            let ensure = Command::EnsureVolume {
-                class: class.name.clone(),
-                avoid,
-                avoid_disks: vec![],
-                whole: false,
-                mixes_districts: false,
-            };
+            let ensure = Command::EnsureVolume { class: class.name.clone(), avoid, avoid_disks: vec![], whole: false };
             let Answer::Volumes(opened) = apply_expecting_success(&mut rows, &ensure) else { panic!("no volumes") };
             for volume in opened {
                 apply_expecting_success(&mut rows, &Command::CloseVolume { volume: volume.id, why: CloseReason::Full });

@@ -1,26 +1,13 @@
 //! A node that is not in the genesis file asks to join, and a known node reports new addresses and disks. The node
 //! signs these messages, because the node that forwards them is not trusted (`docs/dev/design/consensus.md`).
 
-use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
-use strongroom_custody::Actor;
-use strongroom_engine::Catalog;
-use strongroom_machine::{
-    Command,
-    error::internal_refusal,
-    registrations,
-    rules::{self, hold},
-};
+use strongroom_machine::{registrations, rules};
 use strongroom_proto::{peer::JoinRequest, status};
 use strongroom_topology::{Registration, read};
 use strongroom_types::{
-    Cite, ErrorKind, Reason, Refusal, msg,
+    ErrorKind,
     rows::{RowError, encode},
 };
 
@@ -32,7 +19,7 @@ const AFTER_CONFLICT: Duration = Duration::from_secs(60);
 /// The timeout of one call.
 const DEADLINE: Duration = Duration::from_secs(5);
 
-pub(super) async fn run(node: Arc<Node>, has_joined: Arc<AtomicBool>) {
+pub(super) async fn run(node: Arc<Node>) {
     let Some(registration) = &node.registration else { return };
     let mut joining = Joining::default();
     loop {
@@ -43,7 +30,6 @@ pub(super) async fn run(node: Arc<Node>, has_joined: Arc<AtomicBool>) {
         }
         tokio::time::sleep(INTERVAL).await;
     }
-    has_joined.store(true, Ordering::Relaxed);
 }
 
 /// This node's signed request to join. A node of the genesis file sends none until the genesis has registered it.
@@ -54,22 +40,17 @@ pub(super) fn build_join_request(node: &Node, registration: &Registration) -> Re
     if is_first && !node.begins_anew && read::node(&*rows, node.id)?.is_none() {
         return Ok(None);
     }
-    let (registration, version) = rules::hold::registration_and_version_to_report(&*rows, registration)?;
-    let request = sign_join_request(node, &registration, registrations::last_update_number(&*rows, node.id)?, version);
+    let request = sign_join_request(node, registration, registrations::last_update_number(&*rows, node.id)?);
     Ok(Some(JoinRequest { begins_anew: node.begins_anew, ..request }))
 }
 
-/// The request of a node that supports rules `version`. `last_turn` is the number of its newest known registration.
-pub(crate) fn sign_join_request(
-    node: &Member,
-    registration: &Registration,
-    last_turn: u64,
-    version: u32,
-) -> JoinRequest {
+/// `last_turn` is the number of the node's newest known registration.
+pub(crate) fn sign_join_request(node: &Member, registration: &Registration, last_turn: u64) -> JoinRequest {
     // Later than this node's previous request, even if its rows are stale or its clock was set back.
     let turn = u64::try_from(node.system.clock.wall().0).unwrap_or(0).max(last_turn.saturating_add(1));
     let cluster = node.genesis.create.cluster.cluster;
-    let signed = registrations::sign_update(cluster, turn, registration, version, |word| node.clock_key.sign(word));
+    let signed =
+        registrations::sign_update(cluster, turn, registration, rules::CURRENT, |word| node.clock_key.sign(word));
     JoinRequest { node_row_cbor: encode(registration).into(), signed_registration: signed.into(), begins_anew: false }
 }
 
@@ -140,18 +121,4 @@ async fn send_to_catalogue_nodes(node: &Member, request: &JoinRequest) -> Answer
         }
     }
     Answer::Silence
-}
-
-/// Reports this node's registration with a new decision, or else with the newest one of any node.
-pub(crate) async fn submit_own_registration(node: &Node, decision: Option<hold::HoldOrCommit>) -> Result<(), Refusal> {
-    let starting =
-        || Refusal::new(Reason::NoLeader, Cite::NONE, msg!("node-starting"), msg!("hint-retry-or-another-node"));
-    // A registration only adds disks, and those of the node's start may have gone since.
-    let mut registration = Registration { disks: Vec::new(), ..node.registration.clone().ok_or_else(starting)? };
-    if let Some(decision) = decision {
-        decision.write_to_labels(&mut registration);
-    }
-    let said = build_join_request(node, &registration).map_err(internal_refusal)?.ok_or_else(starting)?;
-    let command = Command::NodeSays(said.signed_registration.to_vec().into());
-    node.catalog.submit(Actor::Node(node.id), command, None).await.map(drop)
 }

@@ -7,16 +7,11 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use strongroom_custody::{
-    Actor,
     organisation::{orphans, scrub},
     registers::{freeze, unanswered},
 };
 use strongroom_engine::{catalog::Catalog as _, loss};
-use strongroom_machine::{
-    Command,
-    error::internal_refusal,
-    rules::{self, AwaitedNodes},
-};
+use strongroom_machine::error::internal_refusal;
 use strongroom_topology::{losses, moves, read};
 use strongroom_types::{DiskId, ItemId, NodeId, RecordSeq, Refusal, VolumeId, rows::RowError};
 use tokio::time::Instant;
@@ -59,27 +54,14 @@ async fn keep_updating_loss_marks(node: &Node) {
         tokio::time::sleep(INTERVAL).await;
         if !node.is_leader() || !node.settled.is_rollback_ruled_out() {
             round = None;
-        } else if let Err(refusal) = Box::pin(raise_rules_and_update_losses(node, &mut round)).await {
+        } else if let Err(refusal) = Box::pin(update_loss_marks(node, &mut round)).await {
             tracing::info!(error = %refusal, "the marks of lost items are not brought up to date yet");
             tokio::time::sleep(BACKOFF).await;
         }
     }
 }
 
-async fn raise_rules_and_update_losses(node: &Node, round: &mut Option<Round>) -> Result<(), Refusal> {
-    let (are_tracked, without_lost) = {
-        let rows = node.catalog.read_here()?;
-        (
-            loss::are_losses_tracked(&*rows).map_err(internal_refusal)?,
-            rules::next_supported_version(&*rows, AwaitedNodes::NotLost).map_err(internal_refusal)?,
-        )
-    };
-    if without_lost.is_some_and(|version| version >= rules::RAISES_WITHOUT_LOST) {
-        node.catalog.submit(Actor::Node(node.id), Command::RaiseRules, None).await?;
-    }
-    if !are_tracked {
-        return Ok(());
-    }
+async fn update_loss_marks(node: &Node, round: &mut Option<Round>) -> Result<(), Refusal> {
     let under = read_inputs_of_loss_check(node).map_err(internal_refusal)?;
     round.take_if(|round| round.under != under || round.began.elapsed() >= RECHECK_INTERVAL);
     let round = round.get_or_insert_with(|| Round {

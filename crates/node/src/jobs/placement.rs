@@ -9,12 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use strongroom_custody::{
-    Actor,
-    base::{clock, rules::Rules},
-    disposal::erasure::ReleaseSlots,
-    organisation::maintenance,
-};
+use strongroom_custody::{Actor, base::clock, disposal::erasure::ReleaseSlots, organisation::maintenance};
 use strongroom_engine::Catalog;
 use strongroom_machine::{Command, machine};
 use strongroom_topology::{
@@ -68,8 +63,7 @@ pub(super) async fn keep_tracking_outages_and_moves(node: Arc<Node>) {
 /// This node's view for planning moves: the nodes and disks that cannot be targets now, free space, and stalled moves.
 pub(crate) fn move_planning_inputs(node: &Node) -> PlanMoves {
     let view = node.metastore.local_view();
-    let spreads_rebuilds = Rules::read(&*view.rows()).is_ok_and(Rules::spreads_rebuilds_across_districts);
-    let mut seen = PlanMoves { spreads_rebuilds, ..PlanMoves::default() };
+    let mut seen = PlanMoves::default();
     for row in node.directory.nodes().iter().filter(|row| row.state != NodeState::Removed) {
         let Some(answer) = node.beats.fresh_answer(row.id, node.boottime_ms()) else {
             seen.avoid.push(row.id);

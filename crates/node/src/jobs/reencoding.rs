@@ -5,10 +5,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use strongroom_custody::{
-    base::{clock, rules::Rules},
-    organisation::scrub,
-};
+use strongroom_custody::{base::clock, organisation::scrub};
 use strongroom_engine::{
     Catalog as _,
     reencoding::{ReencodingShare, VolumesWithoutLargeChunks},
@@ -64,8 +61,7 @@ pub(crate) fn can_proceed(node: &Node, rows: &dyn Rows) -> Result<bool, RowError
     let is_rebuilt = |row: &strongroom_topology::MoveRow| {
         row.cause == MoveCause::Lost && !row.moved && !seen.stalled.contains(&row.volume)
     };
-    Ok(Rules::read(rows)?.knows_cluster_histories()
-        && scrub::read_orders(rows)?.rests_until.is_none_or(|until| until <= now)
+    Ok(scrub::read_orders(rows)?.rests_until.is_none_or(|until| until <= now)
         && !moves::moves_under_way(rows)?.iter().any(is_rebuilt)
         && narrow::all_classes_fit_full_width(rows, &seen)?)
 }

@@ -62,7 +62,7 @@ fn take_and_store_sample(node: &Node) -> Option<Sample> {
 async fn commit_free_space_if_changed(node: &Node, &Sample { free_bytes, .. }: &Sample) {
     let known = DEFAULTS.read(&*node.metastore.local_view().rows(), &()).ok().flatten().and_then(|row| row.free_bytes);
     if known.is_none_or(|known| known.abs_diff(free_bytes) > known / CHANGE_PARTS) {
-        // A failure is ignored: the next sample retries, and older rules versions refuse this command.
+        // A failure is ignored: the next sample retries.
         let _ = node.catalog.submit(Actor::Node(node.id), Command::from(NoteRoom { free_bytes }).into(), None).await;
     }
 }

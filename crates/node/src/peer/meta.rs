@@ -272,20 +272,16 @@ impl Meta {
     /// Submits a node's registration. A node that two people have not approved gets neither metadata nor shards, and
     /// its claims to have stored shards are not trusted. The leader adds a node to the Raft group when it sees its row.
     async fn submit_registration(&self, registration: Registration, signed: Bytes) -> Result<JoinResponse, Refusal> {
-        let says = registrations::claimed_rules_version(&signed);
-        let (nodes, has_said, new_kind) = {
+        // Refuse here, before the refusal becomes a record: the node retries every second.
+        if let Some(claimed) = registrations::claimed_rules_version(&signed) {
+            rules::check_program_has_version(rules::CURRENT, claimed)?;
+        }
+        let (nodes, new_kind) = {
             let rows = self.node.catalog.read().await?;
-            let version = rules::version_in_force(&*rows).map_err(internal_refusal)?;
-            // Refuse here, before the refusal becomes a record: the node retries every second.
-            says.map_or(Ok(()), |says| rules::check_release_supports(version, says))?;
-            if let Some(row) = read::node(&*rows, registration.id).map_err(internal_refusal)? {
-                rules::hold::refuse_stale_report(&*rows, &row, &registration, says)?;
-            }
-            let has_said = rules::reported_version(&*rows, registration.id).map_err(internal_refusal)?;
             let row = read::node(&*rows, registration.id).map_err(internal_refusal)?;
             let new_kind = row
                 .map_or(Ok(None), |row| registrations::changed_node_kind_after_report(&*rows, &row, registration.kind));
-            (read::nodes(&*rows).map_err(internal_refusal)?, has_said, new_kind.map_err(internal_refusal)?)
+            (read::nodes(&*rows).map_err(internal_refusal)?, new_kind.map_err(internal_refusal)?)
         };
         let is_a_node = nodes.iter().any(|row| row.peer_key == registration.peer_key);
         let known = nodes.into_iter().find(|row| row.id == registration.id);
@@ -295,9 +291,7 @@ impl Meta {
                 return Err(Refusal::new(Reason::WrongState, Rule::C3, what, msg!("hint-stop-removed-node")));
             }
             // The registration of a restarted node is usually unchanged.
-            Some(row)
-                if says == Some(has_said) && new_kind.is_none() && row_matches_registration(&row, &registration) =>
-            {
+            Some(row) if new_kind.is_none() && row_matches_registration(&row, &registration) => {
                 return Ok(self.join_response());
             }
             Some(row) if row.peer_key == registration.peer_key => Command::NodeSays(signed.to_vec().into()),

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use strongroom_codec::{seal::ItemKey, wrap::WrappedKey};
 use strongroom_custody::Actor;
 use strongroom_engine::{CallerCommand, Catalog, Snapshot};
-use strongroom_machine::{Answer, Command, Idempotency, Outcome, error::internal_refusal, rules};
+use strongroom_machine::{Answer, Command, Idempotency, Outcome, error::internal_refusal};
 use strongroom_proto::{
     peer::{CommitForRequest, CommitForResponse, PingRequest},
     status,
@@ -64,10 +64,6 @@ impl Catalog for InNameOf {
         command: Command,
         idempotency: Option<Idempotency>,
     ) -> Result<Answer, Refusal> {
-        rules::require_version_in_force(
-            rules::version_in_force(&*self.read_here()?).map_err(internal_refusal)?,
-            command.required_rules_version(),
-        )?;
         let envelope_cbor =
             encode(&self.node.catalog.build_envelope(CallerCommand { actor, command, idempotency })).into();
         let request = CommitForRequest { node_id: self.ward.0, envelope_cbor };

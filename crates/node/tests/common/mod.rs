@@ -203,7 +203,7 @@ impl Cluster {
         let issued = self.peers.issue_peer_certificate(NodeId(9), &[], one_year_validity()).expect("issued");
         let (certificate, key) = write_certificate_and_key(&self.folder.path().join("stranger"), "peer", &issued);
         let tls = client_tls_config(&certificate, &key, &self.peers);
-        let channels = Channels::between_nodes(tls, NetTuning::LAN, strongroom_machine::rules::NEWEST);
+        let channels = Channels::between_nodes(tls, NetTuning::LAN, strongroom_machine::rules::CURRENT);
         let node = NodeId(u64::try_from(position).expect("small") + 1);
         channels.peer_channel(node, &self.addresses[position].peer.to_string()).expect("an address")
     }

@@ -5,7 +5,7 @@ use rustls_pki_types::{CertificateDer, SignatureVerificationAlgorithm};
 use strongroom_types::UnixMillis;
 use x509_parser::{certificate::X509Certificate, extensions::ParsedExtension, public_key::PublicKey};
 
-use super::{ALGORITHMS, Der, SEQUENCE, StampError, Suite, require};
+use super::{ALGORITHMS, Der, SEQUENCE, StampError, require};
 use crate::national::{self, SM2_WITH_SM3};
 
 /// Certificates between a signer and its root.
@@ -15,13 +15,12 @@ const RSA_PSS: &[u8] = &[42, 134, 72, 134, 247, 13, 1, 1, 10];
 
 /// Whether the signer's key made this signature. The name of the algorithm is not signed, so every sound one is tried.
 pub(super) fn check_signature(
-    suite: Suite,
     signer: &CertificateDer<'_>,
     name: &[u8],
     message: &[u8],
     signature: &[u8],
 ) -> Result<(), StampError> {
-    match verify_message_signature(suite, &parse_certificate(signer)?, None, message, signature) {
+    match verify_message_signature(&parse_certificate(signer)?, None, message, signature) {
         Some(true) => Ok(()),
         // PSS has many lengths of salt, of which we know one.
         Some(false) if name != RSA_PSS => Err(StampError::Signature),
@@ -31,7 +30,6 @@ pub(super) fn check_signature(
 
 /// Whether a chain that held at `time` leads from the signer to one of the roots.
 pub(super) fn check_chain_to_root(
-    suite: Suite,
     signer: &CertificateDer<'_>,
     others: &[CertificateDer<'_>],
     roots: &[CertificateDer<'_>],
@@ -49,7 +47,6 @@ pub(super) fn check_chain_to_root(
         let mut has_issued = |issuer: &&X509Certificate<'_>| {
             issuer.subject().as_raw() == below.issuer().as_raw() && {
                 let holds = verify_message_signature(
-                    suite,
                     issuer,
                     Some(algorithm),
                     below.tbs_certificate.as_ref(),
@@ -98,7 +95,6 @@ fn has_only_supported_extensions(certificate: &X509Certificate<'_>) -> bool {
 
 /// None where no algorithm is for this key, and of this identifier if one is given. A key of another family has not signed.
 fn verify_message_signature(
-    suite: Suite,
     holder: &X509Certificate<'_>,
     algorithm: Option<&[u8]>,
     message: &[u8],
@@ -110,7 +106,7 @@ fn verify_message_signature(
     if algorithm.is_some_and(|named| is_rsa(named) != is_rsa(kind)) {
         return Some(false);
     }
-    if suite == Suite::All && national::is_sm2_key(key) {
+    if national::is_sm2_key(key) {
         let is_named = algorithm.is_none_or(|named| named.get(2..10) == Some(SM2_WITH_SM3));
         return is_named.then(|| national::is_valid_with_default_or_empty_id(key, message, signature));
     }

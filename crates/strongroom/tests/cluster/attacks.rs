@@ -335,7 +335,7 @@ fn channels_node_id_and_address(cluster: &Cluster, node: &str, caller: &Caller<'
         }
     };
     (
-        Channels::between_nodes(config, NetTuning::LAN, strongroom_machine::rules::NEWEST),
+        Channels::between_nodes(config, NetTuning::LAN, strongroom_machine::rules::CURRENT),
         row.id,
         row.peer_address.clone(),
     )

@@ -10,7 +10,7 @@ const ONCE_COMPLETE: &str = "once every office has taken its step";
 #[test]
 fn every_command_says_whether_it_opens_or_frees_footage() {
     macro_rules! names {
-        ($($_n:tt $name:ident $_a:tt $_b:tt $_c:tt $_d:tt $_e:tt $_f:tt $_g:tt $_h:tt $_i:tt;)*) => {
+        ($($_n:tt $name:ident $_a:tt $_b:tt $_c:tt $_d:tt $_e:tt $_f:tt $_g:tt $_h:tt;)*) => {
             vec![$(stringify!($name)),*]
         };
     }

@@ -103,7 +103,7 @@ fn assert_failed_with(output: &Output, words: &str) {
 fn a_bundle_goes_to_bare_machines_and_only_if_it_is_whole_and_of_this_build() {
     let town = Town::up();
     let (number, commit) = (env!("CARGO_PKG_VERSION"), env!("STRONGROOM_COMMIT"));
-    let own = format!("{number} (commit {commit}, data version 3, rules version {})", rules::NEWEST);
+    let own = format!("{number} (commit {commit}, data version 3, rules version {})", rules::CURRENT);
     let file = town.0.scratch_path("bundle/strongroom_1_mock.deb");
     let bundle = |version: &str| {
         town.build_deb_package(version);
@@ -145,7 +145,7 @@ fn a_bundle_goes_to_bare_machines_and_only_if_it_is_whole_and_of_this_build() {
 #[test]
 fn an_upgrade_restarts_a_node_that_the_cluster_knows_by_another_address() {
     let town = Town::up();
-    let later = format!("99.0.0 (commit 1111111, data version 3, rules version {})", rules::NEWEST);
+    let later = format!("99.0.0 (commit 1111111, data version 3, rules version {})", rules::CURRENT);
     town.install_fake_binary(MACHINES[1], EARLIER[1]);
     town.install_fake_binary("new", &later);
     write_shell_script(&town.0.scratch_path("bin/apt-get"), &format!("cp new/strongroom {}/", MACHINES[1]));
@@ -171,7 +171,7 @@ fn an_upgrade_restarts_a_node_that_the_cluster_knows_by_another_address() {
 #[test]
 fn an_upgrade_begins_with_the_duties_of_this_cluster() {
     let town = Town::up();
-    let newer = format!("99.0.0 (commit 2222222, data version 3, rules version {})", rules::NEWEST + 1);
+    let newer = format!("99.0.0 (commit 2222222, data version 3, rules version {})", rules::CURRENT + 1);
     MACHINES.iter().for_each(|machine| town.install_fake_binary(machine, EARLIER[1]));
     let duties = |flags: &str| {
         let planned = town.upgrade(&newer, &format!("--dry-run --output json{flags}"));
@@ -204,7 +204,8 @@ fn an_upgrade_begins_with_the_duties_of_this_cluster() {
 #[test]
 fn another_build_is_not_deployed_to_and_an_earlier_one_is_installed_only_on_request() {
     let town = Town::up();
-    let build = |number, commit| format!("{number} (commit {commit}, data version 3, rules version {})", rules::NEWEST);
+    let build =
+        |number, commit| format!("{number} (commit {commit}, data version 3, rules version {})", rules::CURRENT);
     let (number, commit) = (env!("CARGO_PKG_VERSION"), env!("STRONGROOM_COMMIT"));
     let (own, sibling, later) = (build(number, commit), build(number, "0000000"), build("99.0.0", "1111111"));
     let deploy = "cluster deploy inventory.toml --to new --dry-run";
@@ -250,7 +251,7 @@ fn another_build_is_not_deployed_to_and_an_earlier_one_is_installed_only_on_requ
     assert_eq!(serde_json::from_slice::<Value>(&done.stdout).expect("JSON")["machines"], json!(MACHINES[1..]));
     fs::remove_file(town.0.scratch_path("installed")).expect("they got the package");
     assert_eq!(town.upgrade(&later, "--district d9").status.code(), Some(2));
-    let newer = format!("99.0.0 (commit 2222222, data version 3, rules version {})", rules::NEWEST + 1);
+    let newer = format!("99.0.0 (commit 2222222, data version 3, rules version {})", rules::CURRENT + 1);
     for (flags, is_held) in [("--district d2 --dry-run", false), ("--district d2 --yes", true)] {
         assert!(town.upgrade(&newer, flags).status.success());
         assert_eq!(town.0.run_for_json(&["cluster", "rules"])["held"], is_held, "{flags}");

@@ -16,7 +16,7 @@ fn an_operator_sees_and_limits_lines_and_chooses_a_span() {
     let line = || cluster.status()["lines"][1].clone();
     wait_for("a measured line", || line()["round_trip_ms"].is_u64() && line()["state"] == "free");
     let limit = words("cluster line limit d2 20mbit --hours 0-24 --reason 办公");
-    wait_for("the newest rules", || cluster.run(&limit).status.success());
+    assert!(cluster.run(&limit).status.success());
     assert!(line()["limit_bits_per_second"] == 20_000_000 && line()["limited"] == true, "{}", line());
     let csv = cluster.run(&words("cluster line --output csv"));
     assert!(String::from_utf8_lossy(&csv.stdout).contains(",20000000"), "{csv:?}");

@@ -4,13 +4,9 @@
 //! Their authorities end in December 2046. Ports, certificates and boot ids are set anew for each run.
 
 mod answers;
-mod held;
 mod later;
 mod migration;
 mod newer;
-mod ordinary;
-mod rolling;
-mod unfinished;
 mod wording;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -247,7 +243,7 @@ impl Stored {
 
     /// It comes after [`Self::assert_new_work_succeeds`], when the minimum retention has passed.
     fn assert_rules_6_rows_apply(&self) {
-        assert_eq!(self.run_for_json("cluster rules")["rules_version"], rules::NEWEST);
+        assert_eq!(self.run_for_json("cluster rules")["rules_version"], rules::CURRENT);
 
         let restricted = self.item_id("restricted");
         let kinds = || {

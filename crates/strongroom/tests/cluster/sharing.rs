@@ -21,7 +21,7 @@ const FACTS: &str = "--device D1 --unit U1 --recorded-start 2026-03-01T09:00:00"
 fn a_quota_warns_then_refuses_and_the_file_goes_in_once_it_is_raised() {
     let cluster = up();
     let set = words("cluster quota set --principal station --stored 2MiB --reason 计划");
-    wait_for("the newest rules", || cluster.run(&set).status.success());
+    assert!(cluster.run(&set).status.success());
     let _ = cluster.ingest_bytes("first", &seeded_random_bytes(1800 << 10, 1));
     wait_for("a warning", || cluster.status().to_string().contains("stored 87 %"));
     fs::write(cluster.scratch_path("long.mp4"), seeded_random_bytes(5 << 20, 4)).expect("writes");

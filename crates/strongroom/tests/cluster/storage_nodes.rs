@@ -244,7 +244,7 @@ async fn call_between_nodes<Q: Call>(
     let own = CertificateFiles::open(&file("pem"), &file("key")).expect("a certificate and its key");
     let peers = TrustedAuthority::from_file(&cluster.file_path("pki/peer-ca.pem")).expect("an authority");
     let tls = tls::client_config(own, &peers, TlsTime::system()).expect("a client");
-    let channels = Channels::between_nodes(tls, NetTuning::CLIENTS, strongroom_machine::rules::NEWEST);
+    let channels = Channels::between_nodes(tls, NetTuning::CLIENTS, strongroom_machine::rules::CURRENT);
     let genesis = Genesis::from_bytes(&fs::read(cluster.file_path("genesis.cbor")).expect("reads")).expect("a genesis");
     let to = &genesis.nodes[to - 1];
     let answer = rpc::call_unary(

@@ -56,7 +56,7 @@ pub fn are_moves_needed(rows: &dyn Rows) -> Result<bool, RowError> {
 /// Volumes with slots that have to go elsewhere, those with the fewest spares first. `seen` says what takes nothing now; volumes that
 /// it names do not matter.
 pub fn volumes_waiting_to_move(rows: &dyn Rows, seen: &PlanMoves) -> Result<Vec<VolumeToMove>, RowError> {
-    let standing = Availability::for_plan(rows, seen)?;
+    let standing = Availability::read(rows)?;
     let avoided = standing.avoided_places(seen);
     let candidates = Candidates::from_usable_nodes(&standing.nodes, avoided.as_avoid());
     let load = read_disk_and_line_load(rows, &standing, seen)?;
@@ -93,7 +93,7 @@ pub struct Afterwards {
 
 /// Plays all possible moves.
 pub fn simulate_moves(rows: &dyn Rows, seen: &PlanMoves) -> Result<Afterwards, RowError> {
-    let standing = Availability::for_plan(rows, seen)?;
+    let standing = Availability::read(rows)?;
     let avoided = standing.avoided_places(seen);
     let candidates = Candidates::from_usable_nodes(&standing.nodes, avoided.as_avoid());
     let mut load = read_disk_and_line_load(rows, &standing, seen)?;

@@ -67,7 +67,6 @@ fn command_for_step(rows: &MemoryRows, step: &Step) -> Option<Command> {
             avoid: avoid.iter().filter_map(|node| Some(pick_node(node)?.id)).collect(),
             avoid_disks: vec![],
             whole: false,
-            mixes_districts: false,
         },
         Step::Close(volume) => Command::CloseVolume { volume: pick_volume(volume)?.id, why: CloseReason::Full },
         Step::Add(volume, bytes) => Command::AddVolumeBytes { volume: pick_volume(volume)?.id, bytes: *bytes },

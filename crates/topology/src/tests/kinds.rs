@@ -88,7 +88,6 @@ fn voters_three_nodes_and_one_in_each_district_keep_the_catalogue() {
 fn a_storage_node_gets_slots_and_no_vote() {
     let mut rows = six_node_cluster();
     let joining = Command::RegisterNode(Registration { kind: Storage, ..registration(7, 5, 1) });
-    assert_eq!(joining.min_rules_version(), 6);
     apply_expecting_success(&mut rows, &joining);
     assert!(nodes_of(&ensure_one_volume(&mut rows, &[6])).contains(&7));
     let chosen = voters::choose_voters(&voters::voter_candidates(&rows).expect("reads"), 5, &BTreeSet::new());

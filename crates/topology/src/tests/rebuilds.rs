@@ -8,20 +8,6 @@ use super::{
 };
 use crate::{DiskSpace, PlanMoves, crossing::Crossing, moves};
 
-fn plan_that_spreads_rebuilds() -> PlanMoves {
-    PlanMoves { spreads_rebuilds: true, ..PlanMoves::default() }
-}
-
-fn ensure_mixed_volume_command() -> Command {
-    Command::EnsureVolume {
-        class: evidence_class_name(),
-        avoid: vec![],
-        avoid_disks: vec![],
-        whole: false,
-        mixes_districts: true,
-    }
-}
-
 /// Closed volumes of 4+2, of which the lost node n1 has at least 24.
 fn cluster_with_first_node_lost(shape: &[usize], span: Option<u32>) -> MemoryRows {
     let mut rows = cluster_rows(shape, DurabilityPolicy::SurviveDistrict, "4+2");
@@ -30,7 +16,7 @@ fn cluster_with_first_node_lost(shape: &[usize], span: Option<u32>) -> MemoryRow
     done(Command::SetSpan(span));
     let mut on_first = 0;
     while on_first < 24 {
-        let Answer::Volumes(volumes) = done(ensure_mixed_volume_command()).answer else { panic!("no volumes") };
+        let Answer::Volumes(volumes) = done(ensure_volume_command(&[])).answer else { panic!("no volumes") };
         for volume in volumes {
             on_first += usize::from(nodes_of(&volume).contains(&1));
             done(Command::AddVolumeBytes { volume: volume.id, bytes: 4 << 30 });
@@ -47,11 +33,11 @@ fn busiest_line_bytes(crossing: &Crossing) -> u64 {
 
 /// Rebuilds everything, and returns the most slots that a volume then has in one district.
 fn rebuild_and_count_max_per_district(rows: &mut MemoryRows) -> usize {
-    for row in plan_with_view(rows, plan_that_spreads_rebuilds()) {
+    for row in plan_with_view(rows, PlanMoves::default()) {
         apply_slot_move(rows, &row);
         end_move(rows, row.volume);
     }
-    assert_eq!(plan_with_view(rows, plan_that_spreads_rebuilds()), [], "nothing moves back");
+    assert_eq!(plan_with_view(rows, PlanMoves::default()), [], "nothing moves back");
     let fullest = |volume: &VolumeRow| {
         check_volume(rows, DurabilityPolicy::SurviveDistrict, volume);
         assert!(!nodes_of(volume).contains(&1));
@@ -73,10 +59,8 @@ fn a_rebuild_shares_the_lines_and_keeps_each_volume_as_spread_as_it_can() {
         (vec![3; 3], None, 72, 2),
     ] {
         let mut rows = cluster_with_first_node_lost(&shape, span);
-        let busiest = |seen| busiest_line_bytes(&moves::simulate_moves(&rows, &seen).expect("reads").crossing);
-        let before = busiest(PlanMoves::default());
-        let now = busiest(plan_that_spreads_rebuilds());
-        assert!(now > 0 && now <= before.min(busiest_gib_max << 30), "{shape:?} {span:?}: {now} after {before}");
+        let busiest = busiest_line_bytes(&moves::simulate_moves(&rows, &PlanMoves::default()).expect("reads").crossing);
+        assert!(busiest > 0 && busiest <= busiest_gib_max << 30, "{shape:?} {span:?}: {busiest}");
         assert_eq!(rebuild_and_count_max_per_district(&mut rows), slots_in_a_district, "{shape:?} {span:?}");
     }
 }
@@ -88,14 +72,13 @@ fn the_busiest_line_of_a_city_carries_what_the_manual_plans_for() {
     let mut lost_bytes = 0;
     // The volumes fill one after the other, and each is replaced at once.
     for _ in 0..3000 {
-        let Answer::Volumes(volumes) = done(ensure_mixed_volume_command()).answer else { panic!("no volumes") };
+        let Answer::Volumes(volumes) = done(ensure_volume_command(&[])).answer else { panic!("no volumes") };
         let oldest = volumes.iter().min_by_key(|volume| volume.id).expect("a volume");
         lost_bytes += u64::from(nodes_of(oldest).contains(&1)) * limits::VOLUME_BYTES_MAX / 4;
         done(Command::AddVolumeBytes { volume: oldest.id, bytes: limits::VOLUME_BYTES_MAX });
     }
     mark_node_lost(&mut rows, 1);
-    let busiest =
-        busiest_line_bytes(&moves::simulate_moves(&rows, &plan_that_spreads_rebuilds()).expect("reads").crossing);
+    let busiest = busiest_line_bytes(&moves::simulate_moves(&rows, &PlanMoves::default()).expect("reads").crossing);
     // Nine lines send four bytes for each that is lost, and the plan may err by a quarter.
     assert!(busiest * 9 <= lost_bytes * 5, "{busiest} for {lost_bytes}");
 }
@@ -104,7 +87,7 @@ fn the_busiest_line_of_a_city_carries_what_the_manual_plans_for() {
 fn a_line_that_is_slow_or_has_no_room_behind_it_gets_fewer_slots() {
     let mut rows = cluster_with_first_node_lost(&[2; 6], None);
     let full = |node| DiskSpace { disk: disk_id(node, 0), free_bytes: 0, total_bytes: 1 };
-    let seen = PlanMoves { rooms: vec![full(3), full(4)], ..plan_that_spreads_rebuilds() };
+    let seen = PlanMoves { rooms: vec![full(3), full(4)], ..PlanMoves::default() };
     let volumes: Vec<_> =
         moves::volumes_waiting_to_move(&rows, &seen).expect("reads").iter().map(|one| one.volume).collect();
     let is_behind_slow_line = |row: &crate::MoveRow| [5, 6].contains(&row.to.node.0);
@@ -118,16 +101,4 @@ fn a_line_that_is_slow_or_has_no_room_behind_it_gets_fewer_slots() {
     }
     let slow = moves::moves_under_way(&rows).expect("reads").len();
     assert!((1..=2).contains(&slow), "{slow} of {} wait for one line", volumes.len());
-}
-
-#[test]
-fn only_rules_that_know_it_take_a_plan_that_spreads_rebuilds() {
-    assert_eq!(
-        [PlanMoves::default(), plan_that_spreads_rebuilds()].map(|seen| Command::PlanMoves(seen).min_rules_version()),
-        [1, 7]
-    );
-    assert_eq!(
-        [ensure_volume_command(&[]), ensure_mixed_volume_command()].map(|command| command.min_rules_version()),
-        [1, 7]
-    );
 }

@@ -128,7 +128,6 @@ fn a_disk_that_takes_nothing_leaves_its_node_to_the_others() {
         avoid: vec![],
         avoid_disks: disks.to_vec(),
         whole: false,
-        mixes_districts: false,
     };
     let before = ensure_one_volume(&mut rows, &[]);
     let lost = before.slots[0];
@@ -207,13 +206,7 @@ fn disks_that_are_being_written_are_spared_before_those_that_are_fuller() {
     apply_expecting_success(&mut rows, &Command::DefineClass(class));
     apply_expecting_success(
         &mut rows,
-        &Command::EnsureVolume {
-            class: other.clone(),
-            avoid: vec![],
-            avoid_disks: vec![],
-            whole: false,
-            mixes_districts: false,
-        },
+        &Command::EnsureVolume { class: other.clone(), avoid: vec![], avoid_disks: vec![], whole: false },
     );
     let volume = read::open_volumes(&rows, &other).expect("reads").remove(0);
     assert!(idle.is_subset(&nodes_of(&volume)), "{volume:?} leaves {idle:?} idle");
@@ -256,13 +249,7 @@ fn a_wider_volume_supersedes_the_narrower_ones() {
 #[test]
 fn volumes_of_whole_chunks_stand_open_beside_the_others() {
     let mut rows = cluster_rows(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
-    let whole = Command::EnsureVolume {
-        class: evidence_class_name(),
-        avoid: vec![],
-        avoid_disks: vec![],
-        whole: true,
-        mixes_districts: false,
-    };
+    let whole = Command::EnsureVolume { class: evidence_class_name(), avoid: vec![], avoid_disks: vec![], whole: true };
     let wide = ensure_one_volume(&mut rows, &[]);
     let small = apply_for_volumes(&mut rows, &whole);
     assert_eq!(small.iter().map(|volume| volume.scheme).collect::<Vec<_>>(), [scheme("1+2"), scheme("1+2")]);

@@ -12,7 +12,7 @@ use fluent_bundle::{FluentArgs, FluentResource, FluentValue, concurrent::FluentB
 use fluent_syntax::ast::{self, Expression, InlineExpression, PatternElement};
 
 use super::{Joint, Message, Phrase, version_1};
-use crate::{Role, UnixMillis, unicode};
+use crate::{Role, UnixMillis};
 
 /// `locales/en.ftl`.
 pub static ENGLISH: LazyLock<Catalogue> = LazyLock::new(|| Catalogue::new("en", &[&read_locale_file("en.ftl")]));
@@ -181,7 +181,7 @@ pub trait Language {
     }
 
     fn quoted(&self, text: &str) -> String {
-        unicode::quote(text)
+        format!("{text:?}")
     }
 
     fn time(&self, time: UnixMillis) -> String {

@@ -7,7 +7,6 @@
 use std::{collections::BTreeMap, sync::LazyLock};
 
 use super::{Joint, Message, Phrase};
-use crate::unicode;
 
 /// A sentence, cut at its arguments.
 pub struct SentenceTemplate {
@@ -44,7 +43,7 @@ pub fn render_message(message: &Message) -> String {
             render_known_phrase(phrase).unwrap_or_else(|| render_id_and_arguments(phrase, render_message))
         }
         Message::Text(text) | Message::Term(text) | Message::Prose(text) => text.to_string(),
-        Message::Quoted(text) => unicode::quote(text),
+        Message::Quoted(text) => format!("{text:?}"),
         Message::Number(number) => number.to_string(),
         Message::Time(time) => time.to_string(),
         Message::List(between, parts) => {

@@ -11,7 +11,6 @@ use strongroom_terminal::{parse::parse_instant_with_time, session::Globals};
 use strongroom_types::{Joint, Message, UnixMillis, msg};
 
 use super::machines::parse_stop_request;
-use super::rules::notices;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Maintenance {
@@ -54,15 +53,7 @@ pub(super) async fn list_announce_or_end_maintenance(
     };
     let planned = client.ask(parse_stop_request(&what)?).await?;
     let node_ids = parse_stop_request(&planned.nodes)?.node_ids;
-    let status = client.show_status().await?;
-    let holding = notices::find_notices_holding_rules(&status);
-    if !holding.is_empty() && holding.iter().all(|one| planned.nodes.contains(&one.node)) {
-        let nodes = Joint::Comma.join(holding.iter().map(|one| &one.node));
-        return Err(
-            Failure::failed(msg!("maintenance-would-end-hold", nodes)).or_hint(msg!("hint-maintenance-keep-hold"))
-        );
-    }
-    let mut replaced = status.maintenances;
+    let mut replaced = client.show_status().await?.maintenances;
     replaced.retain(|old| length_ms.is_some() && planned.nodes.contains(&old.node));
     let request = request!(AnnounceMaintenanceRequest { node_ids, from_unix_ms, length_ms, reason });
     let record = client.ask(request).await?.record_seq;

@@ -36,7 +36,7 @@ pub(super) async fn show(output: Output, client: &Client) -> Result<(), Failure>
     json["healthy"] = status.concerns.is_empty().into();
     let fields = fields![status;
         cluster: status.cluster_id, cluster_fingerprint: status.fingerprint, trial, leader, term, rules_version,
-        rules_held_back_by: node_names_cell(&status.rules_held_back_by), items, days_until_full,
+        items, days_until_full,
         ledger: status.ledger_size, checkpoint: status.checkpoint_size,
         receipts_wait: cell::duration(Some(status.checkpoint_lag_ms).filter(|ms| *ms != 0)),
         compliance_clock: cell::time(status.clock_unix_ms), repair_queue,

@@ -9,15 +9,14 @@ use crate::parts::{self, Table};
 use crate::words::t;
 
 pub(super) fn upgrade_section(v: &PageRequest, status: &ShowStatusResponse) -> Html {
-    let remarks = upgrade::describe_what_upgrade_awaits(status);
     let fillings = upgrade::incomplete_indexes(status);
     parts::section_html(
         &t!(v, "health-rules-in-force", version = status.rules_version.unwrap_or(1).to_string()),
         html! {
-            @for remark in &remarks { p { (v.render_message(remark)) } }
+            @if let Some(remark) = upgrade::describe_filling(status) { p { (v.render_message(&remark)) } }
             @if !fillings.is_empty() {
                 (Table::from_columns_and_rows(v, "health", &upgrade::index_progress_columns(), fillings).right_align_columns(&[1, 2, 3]).into_html(""))
-            } @else if remarks.is_empty() && status.upgrade.is_some() {
+            } @else {
                 p.dim { (v.translate("health-no-upgrade")) }
             }
         },

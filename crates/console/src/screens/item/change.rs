@@ -147,10 +147,8 @@ pub(super) async fn unrestrict(v: &PageRequest) -> Answer {
         ));
     }
     form.with_field(Field::reason_text_area(v)).show_until_filled(v)?;
-    // An item's only restriction needs no naming, which the rules before version 6 would refuse.
-    let is_only = |seq: &u64| matches!(&item.restrictions[..], [one] if one.record_seq == *seq && one.set_on_item_id == item.item_id);
     let request = UnrestrictItemRequest {
-        restriction_record_seq: v.parse_optional_param("record")?.filter(|seq| !is_only(seq)),
+        restriction_record_seq: v.parse_optional_param("record")?,
         ..request!(UnrestrictItemRequest { item_id: item.item_id.clone(), reason: v.param_line("reason") })
     };
     effect::confirm_effect_and_submit(v, v.translate("item-end-restriction"), request, &item_address(&item.item_id))

@@ -17,7 +17,6 @@ use crate::{
     base::{
         check::{check_reason, join_names},
         record::{Fact, Record},
-        rules::Rules,
         step::{DisposalStepRow, Stop},
     },
     disposal::{numbers, supervisors::SUPERVISORS_COUNT},
@@ -173,16 +172,12 @@ fn sign_site_closure(
         ErasureSite::Disk(disk) => facts.insert(Fact::Disk, disk.as_bytes().as_slice().into()),
         ErasureSite::Replica(node) => facts.insert(Fact::Node, node.to_string().into()),
     };
-    if decision.rules.accounts_for_removed_media() {
-        let node =
-            removed::read_medium(&*decision.rows, site)?.map(|medium| medium.node).or_else(|| closed.first().copied());
-        let lines = [format!("{FATE_LINE}{}", command.fate.name())].into_iter();
-        let lines: Vec<_> = lines.chain(node.map(|node| format!("{NODE_LINE}{node}"))).collect();
-        facts.insert(Fact::Form, lines.join("\n").into());
-        facts.extend(
-            second.map(|second| (Fact::DecidedBy, join_names(&[row.first.by.clone(), second.by.clone()]).into())),
-        );
-    }
+    let node =
+        removed::read_medium(&*decision.rows, site)?.map(|medium| medium.node).or_else(|| closed.first().copied());
+    let lines = [format!("{FATE_LINE}{}", command.fate.name())].into_iter();
+    let lines: Vec<_> = lines.chain(node.map(|node| format!("{NODE_LINE}{node}"))).collect();
+    facts.insert(Fact::Form, lines.join("\n").into());
+    facts.extend(second.map(|second| (Fact::DecidedBy, join_names(&[row.first.by.clone(), second.by.clone()]).into())));
     decision.append_record(Act::DisposalCloseLost, Rule::C4, Vec::new(), facts);
     Ok(())
 }
@@ -228,7 +223,7 @@ pub fn site_rows_to_certify(
 ) -> Result<Vec<(ErasureSite, SiteErasureRow)>, Stop> {
     let mut parts = sites::read_all_site_rows(rows, number)?;
     let is_open = numbers::read_execution(rows, batch)?.is_some_and(|it| it.signatures.len() < SUPERVISORS_COUNT);
-    if is_open && Rules::read(rows)?.accounts_for_removed_media() {
+    if is_open {
         for (site, part) in &mut parts {
             if let Some(newer) = removed::site_row_with_newer_closure(rows, *site, part)? {
                 *part = newer;
@@ -251,7 +246,7 @@ fn close_pending_as_lost(rows: &mut dyn Rows, site: ErasureSite, seq: RecordSeq)
             &SiteErasureRow { state: SiteErasureState::Lost { seq }, ..part },
         )?;
         if joint::find_covering_erasure(rows, batch)?.is_some() {
-            joint::allow_late_attestation(rows, batch, site)?;
+            joint::allow_late_attestation(rows, batch, site);
         }
     }
     Ok(nodes)

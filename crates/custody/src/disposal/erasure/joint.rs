@@ -22,7 +22,6 @@ use crate::{
     base::{
         cluster::newest_first_key,
         record::{Fact, Facts},
-        rules::Rules,
         step::Stop,
         subtable::{Number, Subtable},
     },
@@ -89,17 +88,10 @@ pub fn batches_lost_disk_may_attest(rows: &dyn Rows, disk: DiskId) -> Result<Vec
 }
 
 /// Takes note that a part of a joint attestation is closed as lost.
-pub(super) fn allow_late_attestation(
-    rows: &mut dyn Rows,
-    number: BatchId,
-    keeper: ErasureSite,
-) -> Result<(), RowError> {
-    if let ErasureSite::Disk(disk) = keeper
-        && Rules::read(rows)?.lets_returned_disk_join_attestation()
-    {
+pub(super) fn allow_late_attestation(rows: &mut dyn Rows, number: BatchId, keeper: ErasureSite) {
+    if let ErasureSite::Disk(disk) = keeper {
         LOST_DISK_PARTS.write(rows, (disk, number), &number);
     }
-    Ok(())
 }
 
 /// Ends a lost disk's chance to attest, and says whether it had one.
@@ -150,11 +142,9 @@ impl Signing {
         number: BatchId,
         execution: &ExecutionRow,
     ) -> Result<Facts, Stop> {
-        if decision.rules.accounts_for_removed_media() {
-            let parts = batch_id_holding_site_rows(&*decision.rows, number)?;
-            if self.corrected.replace(parts) != Some(parts) {
-                removed::update_to_newest_closures(decision.rows, parts)?;
-            }
+        let parts = batch_id_holding_site_rows(&*decision.rows, number)?;
+        if self.corrected.replace(parts) != Some(parts) {
+            removed::update_to_newest_closures(decision.rows, parts)?;
         }
         let is_first_signature = execution.signatures.len() <= 1;
         if execution.joint.is_none() || !is_first_signature {

@@ -27,7 +27,7 @@ pub fn first_record_with_unpurged_keys(rows: &dyn Rows, node: NodeId) -> Result<
 
 /// Takes note that a replica has attested for this order.
 pub(super) fn advance_purged_mark(decision: &mut Decision<'_>, node: NodeId, order: RecordSeq) -> Result<(), RowError> {
-    if decision.rules.counts_archive_erasure_mid_series() && KEYS_PURGED.read(&*decision.rows, node)? < Some(order) {
+    if KEYS_PURGED.read(&*decision.rows, node)? < Some(order) {
         KEYS_PURGED.write(decision.rows, node, &order);
     }
     Ok(())

@@ -6,10 +6,7 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
-use crate::{
-    base::{rules::Rules, scan},
-    disposal::erasure::orders,
-};
+use crate::{base::scan, disposal::erasure::orders};
 
 /// The newest order that releases a slot of a volume on a disk, until the disk has followed it.
 const RELEASED: Table<(DiskId, VolumeId), (VolumeId, RecordSeq)> = Table::new(179, "released_places");
@@ -39,9 +36,6 @@ pub fn disk_may_hold_released_slot(
 
 /// Takes note of a new order of any kind.
 pub(super) fn remember_released_slots(rows: &mut dyn Rows, order: RecordSeq, list: &EraseList) -> Result<(), RowError> {
-    if !Rules::read(rows)?.awaits_only_placed_disks() {
-        return Ok(());
-    }
     if RELEASED.read(rows, &SINCE)?.is_none() {
         RELEASED.write(rows, &SINCE, &(SINCE.1, order));
     }

@@ -7,10 +7,7 @@ use strongroom_types::{
     rows::Key,
 };
 
-use crate::{
-    base::{rules::Rules, step::DisposalStepRow},
-    item::tombstone::PermitKind,
-};
+use crate::{base::step::DisposalStepRow, item::tombstone::PermitKind};
 
 /// The receipt of one disk by one order, or by the orders without a batch up to this one. Proposed by the disk's node.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -83,10 +80,6 @@ impl CloseLost {
     #[must_use]
     pub const fn with_unknown_fate(keeper: ErasureSite, reason: String) -> Self {
         Self { keeper, reason, fate: MediumFate::Unknown, is_whole_node: false }
-    }
-
-    pub(crate) const fn min_rules_version(&self) -> Rules {
-        Rules(if self.fate.is_known() || self.is_whole_node { 7 } else { 1 })
     }
 }
 

@@ -6,7 +6,7 @@ use strongroom_types::states::DelayState;
 pub use strongroom_types::states::Moment;
 use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RecordSeq, UnitId, UnixMillis};
 
-use crate::{base::rules::Rules, field::device::row::ClockOffset, item::Description};
+use crate::{field::device::row::ClockOffset, item::Description};
 
 /// The finding, and the notice to the head of the unit, while a reason for delay is not answered.
 pub(crate) const DELAY_TO_CONFIRM: &str = "DELAY_TO_CONFIRM";
@@ -224,9 +224,9 @@ pub struct ItemTimesRow {
 
 impl ItemTimesRow {
     /// Notes what the catalogue shows of an item, before that changes.
-    pub(crate) fn with_shown_values_added_to_history(mut self, rules: Rules, about: &Description) -> Self {
+    pub(crate) fn with_shown_values_added_to_history(mut self, about: &Description) -> Self {
         let span = [about.recorded_start, about.recorded_end].map(|at| self.corrected_time(at));
-        self.earlier.extend(rules.matches_holds_on_past_values().then(|| (self.user.clone(), span)));
+        self.earlier.push((self.user.clone(), span));
         self
     }
 

@@ -119,15 +119,15 @@ pub(crate) fn record_file_deletion(decision: &mut Decision<'_>, command: &ClearD
     if !(1..=limits::BATCH_ITEMS_MAX).contains(&command.items.len()) {
         return Err(Refusal::invalid(msg!("clearing-item-count", max = limits::BATCH_ITEMS_MAX)).into());
     }
-    if history::is_sealed_under_current_rules(&*decision.rows, &command.device, &row.place)? {
+    if history::is_under_seal(&*decision.rows, &command.device, &row.place)? {
         return Err(wrong_state_refusal(&command.device, &row, msg!("clearing-device-sealed"), Rule::B10).into());
     }
     for id in &command.items {
         let is_lost = match standing::item_status(&*decision.rows, *id)? {
             // The card is one more copy of what must be gone.
-            Some(ItemStatus::Removed(_)) if decision.rules.tracks_item_status_and_holder_copies() => continue,
+            Some(ItemStatus::Removed(_)) => continue,
             Some(ItemStatus::Lost(_)) => true,
-            Some(ItemStatus::Removed(_) | ItemStatus::Disposed(_) | ItemStatus::Stored(_)) | None => false,
+            Some(ItemStatus::Disposed(_) | ItemStatus::Stored(_)) | None => false,
         };
         let item = read_sealed(&*decision.rows, *id)?;
         units::check_sender_may_ingest(&*decision.rows, &station, &item.description)?;
@@ -164,10 +164,8 @@ pub(crate) fn finish_docking(decision: &mut Decision<'_>, command: &FinishDockin
 /// Whether a docking is the newest word on what the device holds.
 fn is_latest_docking(decision: &Decision<'_>, id: &DeviceId, docked_at: Option<UnixMillis>) -> Result<bool, Stop> {
     match docked_at {
-        Some(at) if decision.rules.knows_station_service() => {
-            Ok(!history::has_docked_or_moved_since(&*decision.rows, id, at)?)
-        }
-        _ => Ok(true),
+        Some(at) => Ok(!history::has_docked_or_moved_since(&*decision.rows, id, at)?),
+        None => Ok(true),
     }
 }
 

@@ -7,7 +7,6 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::rules::Rules,
     field::device::{
         self, DEVICE_ENTRIES, SEALINGS,
         row::{ClockOffset, DeviceEntry, DeviceEvent, DeviceLocation, Docking, Way},
@@ -41,9 +40,7 @@ pub(crate) fn clock_offset_for_recording(
             break;
         }
     }
-    if Rules::read(rows)?.knows_station_service() {
-        dockings.sort_by_key(|(at, ..)| std::cmp::Reverse(*at));
-    }
+    dockings.sort_by_key(|(at, ..)| std::cmp::Reverse(*at));
     // The later docking, with when the recording started by its offset, and the dockings that fit.
     let mut later = None;
     let mut fitting = Vec::new();
@@ -237,14 +234,4 @@ pub fn is_under_seal(rows: &(impl Rows + ?Sized), camera: &DeviceId, place: &Dev
         DeviceLocation::Lost(_) => Ok(seal_in_force_before_record(rows, camera, RecordSeq(u64::MAX))?.is_some()),
         DeviceLocation::Store | DeviceLocation::Person(_) | DeviceLocation::Repair(_) => Ok(false),
     }
-}
-
-/// The same for a rule. Before rules version 7, a loss ended the seal.
-pub(crate) fn is_sealed_under_current_rules(
-    rows: &(impl Rows + ?Sized),
-    id: &DeviceId,
-    place: &DeviceLocation,
-) -> Result<bool, RowError> {
-    Ok(matches!(place, DeviceLocation::Sealed(..))
-        || (Rules::read(rows)?.applies_camera_seal_to_later_footage() && is_under_seal(rows, id, place)?))
 }

@@ -7,7 +7,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        rules::Rules,
         scan,
         step::Stop,
         subtable::{Number, Subtable},
@@ -46,7 +45,7 @@ pub(crate) struct Camera {
 }
 
 impl Camera {
-    /// None for anything but a registered camera, and before rules version 6.
+    /// None for anything but a registered camera.
     pub(crate) fn read(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<Option<Self>, RowError> {
         read_registered_camera(rows, id)?
             .map(|row| Ok(Self { unit: row.unit, moves: read_unit_moves(rows, id)? }))
@@ -127,13 +126,11 @@ pub(crate) fn change_unit(
     since: Option<UnixMillis>,
 ) -> Result<(), RowError> {
     let from = std::mem::replace(&mut row.unit, to.clone());
-    if decision.rules.attributes_by_device_register() {
-        let mut moves = read_unit_moves(&*decision.rows, &row.id)?;
-        let at = since.unwrap_or(decision.wall);
-        let entered_at = since.map(|_| decision.wall);
-        moves.push(Move { from: from.clone(), at, seq: decision.next_seq(), entered_at });
-        MOVES.write(decision.rows, row.id.clone(), &moves);
-    }
+    let mut moves = read_unit_moves(&*decision.rows, &row.id)?;
+    let at = since.unwrap_or(decision.wall);
+    let entered_at = since.map(|_| decision.wall);
+    moves.push(Move { from: from.clone(), at, seq: decision.next_seq(), entered_at });
+    MOVES.write(decision.rows, row.id.clone(), &moves);
     DEVICES.write(decision.rows, &row.id, &row);
     let mut custody = device::read_custody_row(decision.rows, &row.id)?;
     device::append_plain_entry(decision, &row.id, &mut custody, by, DeviceEvent::UnitMoved(from, to.clone()));
@@ -155,7 +152,7 @@ pub(crate) fn read_unit_moves(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Res
     if let Some(moves) = MOVES.read(rows, id.clone())? {
         return Ok(moves);
     }
-    // Earlier rules moved a device only when its unit was split.
+    // Moves that have no row are from before rules version 6, when only the split of a unit moved a device.
     if scan::values_under_prefix(&UNITS, rows, &())?
         .iter()
         .flat_map(|row| &row.ended)
@@ -176,8 +173,5 @@ fn unit_or_successor_at(rows: &(impl Rows + ?Sized), named: &UnitId, at: UnixMil
 }
 
 fn read_registered_camera(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<Option<DeviceRow>, RowError> {
-    if !Rules::read(rows)?.attributes_by_device_register() {
-        return Ok(None);
-    }
     Ok(DEVICES.read(rows, id)?.filter(|row| row.device_type.is_recording_device()))
 }

@@ -29,7 +29,7 @@ pub(in crate::ingest) fn earlier_retention_start(
     (about, original): (&Description, &ReceivedOriginal),
     now: UnixMillis,
 ) -> Result<Option<UnixMillis>, Stop> {
-    if !decision.rules.marks_companions_back_after_disposal() || !about.is_companion() {
+    if !about.is_companion() {
         return Ok(None);
     }
     let with_film = super::companion_retention_start(decision, about, original)?;
@@ -82,7 +82,7 @@ pub(super) fn find_matching_removed_item(
     about: &Description,
     original: &ReceivedOriginal,
 ) -> Result<Option<(ItemId, Tombstone)>, RowError> {
-    if !decision.rules.marks_companions_back_after_disposal() || !about.is_companion() || original.size_bytes == 0 {
+    if !about.is_companion() || original.size_bytes == 0 {
         return Ok(None);
     }
     let rows = &*decision.rows;

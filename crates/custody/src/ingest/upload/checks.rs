@@ -86,7 +86,7 @@ pub(super) fn check_may_open(
     description
         .labels
         .keys()
-        .try_for_each(|name| crate::ingest::label::check_role_for_reserved_label(decision, station, name))?;
+        .try_for_each(|name| crate::ingest::label::check_role_for_reserved_label(station, name))?;
     if UNITS.read(decision.rows, &description.unit)?.is_none() {
         refuse!(
             NotFound,
@@ -122,8 +122,7 @@ pub(super) fn check_may_open(
         return Ok(());
     }
     takeover::authorize_claimed_takeover(&*decision.rows, station, description)?;
-    let announced_bytes =
-        if decision.rules.checks_upload_size_against_quota() { command.size_bytes.unwrap_or(0) } else { 0 };
+    let announced_bytes = command.size_bytes.unwrap_or(0);
     quota::refuse_if_exceeded(
         &*decision.rows,
         (&station.id, description),

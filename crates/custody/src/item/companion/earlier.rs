@@ -1,79 +1,43 @@
-//! How rules version 6 tied a companion: once, and only if its sender called it one and named no film. An upgrade from
-//! before that version still begins here. Frozen: the replayed logs depend on it.
+//! Only a fill: it files the items from before rules version 6 by their names, and ties those that their senders called
+//! companions without naming a film. The fill of ties in `indexes` comes later, and adds all other ties.
 
 use std::collections::BTreeSet;
 
 use strongroom_types::{
-    DeviceId, ItemId,
+    ItemId,
     rows::{RowError, Rows},
 };
 
 use super::{
-    FILED, NAMESAKES, camera_spellings, find_namesake_films_or_companions, fits_film_camera_and_unit,
-    is_valid_film_for_companion, namesake_key, namesake_start_range, to_recorded_item,
+    FILED, NAMESAKES, camera_spellings, find_namesake_films_or_companions, namesake_key, namesake_start_range,
+    to_recorded_item,
 };
 use crate::{
-    base::{record::Fact, rules::Rules, scan},
+    base::{record::Fact, scan},
     item::{
         Description, ITEMS, ItemRow,
         bytes::{self, BackfillPosition, CAUGHT_UP},
         derived,
         ending::Ending,
         index::{self, IndexCoverage},
-        recording::{Recording, SAME_PARTS_MAX},
+        recording::Recording,
         trace,
     },
     registers::decision::Decision,
 };
 
-/// Done when an item is sealed, or filed under another camera. `named` is the film that its sender gave.
-pub(crate) fn index_and_tie_to_film(
-    rows: &mut dyn Rows,
-    id: ItemId,
-    about: &Description,
-    named: Option<ItemId>,
-) -> Result<(), RowError> {
+/// Files an item by its name, and ties it to its films or its companions.
+fn index_and_tie_to_film(rows: &mut dyn Rows, id: ItemId, about: &Description) -> Result<(), RowError> {
     if about.device.is_desk() || derived::film_named_by_companion(about).is_some() {
         return Ok(());
-    }
-    // The film may be gone, or be filed under the camera that had this number before.
-    let is_film = |it: trace::ItemForReports| {
-        !it.item.description.device.is_desk()
-            && fits_film_camera_and_unit(about, &Description { device: about.device.clone(), ..it.item.description })
-    };
-    if let Some(film) = named
-        && trace::read_item_or_trace(rows, film)?.is_some_and(is_film)
-    {
-        derived::tie_part_to_whole(rows, film, id);
     }
     NAMESAKES.write(
         rows,
         (namesake_key(about, about.is_companion()), about.recorded_start, id),
         &to_recorded_item(id, about),
     );
-    tie_namesakes(rows, id, about)
-}
-
-/// Done at a seal, with the numbers of its camera. What came under a number and went before that was registered is
-/// filed under no camera.
-pub(crate) fn tie_under_camera_numbers(
-    rows: &mut dyn Rows,
-    id: ItemId,
-    about: &Description,
-    numbers: Vec<DeviceId>,
-) -> Result<(), RowError> {
-    if derived::film_named_by_companion(about).is_some() {
-        return Ok(());
-    }
-    numbers.into_iter().try_for_each(|device| tie_namesakes(rows, id, &Description { device, ..about.clone() }))
-}
-
-fn tie_namesakes(rows: &mut dyn Rows, id: ItemId, about: &Description) -> Result<(), RowError> {
-    // An upgrade from version 5 runs this under the newest rules, which take no log for a film.
-    if !about.is_companion()
-        && Ending::from_file_name(&about.file_name) == Ending::Companion
-        && Rules::read(rows)?.ties_companions_by_every_name()
-    {
+    // A log is no film, whatever its sender called it.
+    if !about.is_companion() && Ending::from_file_name(&about.file_name) == Ending::Companion {
         return Ok(());
     }
     for other in find_namesake_films_or_companions(rows, about)?.into_iter().filter(|other| *other != id) {
@@ -129,7 +93,7 @@ pub(crate) fn tie_gone_recording_members(decision: &mut Decision<'_>, id: ItemId
             continue;
         };
         let about = Description { file_name: name.to_owned(), recorded_start, recorded_end, ..gone.item.description };
-        index_and_tie_to_film(rows, member, &about, None)?;
+        index_and_tie_to_film(rows, member, &about)?;
         tie_nearby_namesakes(rows, &about)?;
     }
     Ok(())
@@ -163,24 +127,8 @@ fn tie_nearby_namesakes(rows: &mut dyn Rows, own: &Description) -> Result<Vec<It
 fn tie_older_item(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
     let mut devices = item.filed_before.iter().chain([&item.description.device]);
     devices.try_for_each(|device| {
-        index_and_tie_to_film(rows, id, &Description { device: device.clone(), ..item.description_as_sealed() }, None)
+        index_and_tie_to_film(rows, id, &Description { device: device.clone(), ..item.description_as_sealed() })
     })
-}
-
-/// Done when the bytes of a stored companion come again. They make no new item, so this one stands beside the other film too.
-pub(crate) fn tie_reuploaded_companion(rows: &mut dyn Rows, id: ItemId, said: &Description) -> Result<(), RowError> {
-    let (Some(film), Some(own)) = (derived::film_named_by_companion(said), trace::read_item_or_trace(rows, id)?) else {
-        return Ok(());
-    };
-    let films = derived::films_or_original_of(rows, id, &own)?;
-    if own.item.description.is_companion()
-        && !films.contains(&film)
-        && films.len() < SAME_PARTS_MAX
-        && is_valid_film_for_companion(rows, said, film)?
-    {
-        derived::tie_part_to_whole(rows, film, id);
-    }
-    Ok(())
 }
 
 fn description_file_stem(about: &Description) -> String {

@@ -14,10 +14,7 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use crate::{
-    base::rules::Rules,
-    item::{bytes, derived, trace},
-};
+use crate::item::{bytes, derived, trace};
 
 /// A part whose bytes more items have says nothing of its film: a black preview, or an empty transcript.
 pub(crate) const SAME_PARTS_MAX: usize = 16;
@@ -135,9 +132,7 @@ impl Walk {
             let original = counted.item.original;
             let is_companion = counted.item.description.is_companion();
             let wholes = derived::films_or_original_of(rows, id, &counted)?;
-            let may_be_common = (is_companion || !wholes.is_empty())
-                && (original.size_bytes < TELLING_PART_BYTES_MIN
-                    || !Rules::read(rows)?.ties_companions_by_every_name());
+            let may_be_common = (is_companion || !wholes.is_empty()) && original.size_bytes < TELLING_PART_BYTES_MIN;
             let is_telling = bytes::are_enough_to_identify(original.size_bytes, is_companion);
             if id != first && (!is_telling || (may_be_common && is_common)) {
                 continue;

@@ -4,11 +4,11 @@
 use strongroom_types::{
     CaseId, Cite, Message, RecordSeq, Rule, UnitId, msg,
     rows::{RowError, Rows},
-    text, unicode,
+    text,
 };
 
 use crate::{
-    base::{rules::Rules, step::Stop},
+    base::step::Stop,
     keeping::case::{self, CASES, CaseRow, CaseState, OpenCase, Outcome, number},
     registers::{decision::Decision, unit},
 };
@@ -21,16 +21,14 @@ const RENUMBERINGS_MAX: usize = 16;
 pub(crate) fn find_usable_by_number(rows: &dyn Rows, number: &CaseId, unit: &UnitId) -> Result<Option<CaseRow>, Stop> {
     // Also where earlier rules have opened such a case: each further binding would be as false.
     let is_negative = number.as_str().starts_with('-') && number.as_str().parse::<f64>().is_ok();
-    if (is_negative || text::is_scientific_notation(number.as_str()))
-        && Rules::read(rows)?.tags_activities_by_officer_card()
-    {
+    if is_negative || text::is_scientific_notation(number.as_str()) {
         let message = msg!("matter-case-no-number", case = Message::quoted(number.as_str()));
         refuse!(InvalidArgument, Cite::NONE, message, msg!("hint-case-number-as-text"));
     }
     if CASES.read(rows, &number::current_number(rows, number)?)?.is_none() {
         // Exports write 未立案, NULL or 0 where there is no case, and sometimes several numbers.
         let text = number.as_str();
-        if !text.contains(|it: char| unicode::is_numeric(it) && it != '0')
+        if !text.contains(|it: char| it.is_numeric() && it != '0')
             || text.contains(['、', '，', ',', '；', ';', '"', '\''])
         {
             let message = msg!("matter-case-no-number", case = Message::quoted(text));

@@ -70,8 +70,8 @@ pub(crate) fn renumber_case(decision: &mut Decision<'_>, command: &RenumberCase)
         let remedy = msg!("hint-rebind-to-correct-case", right_case = right, wrong_case = wrong);
         refuse!(AlreadyExists, Rule::G6, msg!("case-already-exists", case = right), remedy);
     }
-    names::release_name(decision.rows, decision.rules, wrong)?;
-    names::claim_name(decision.rows, decision.rules, right)?;
+    names::release_name(decision.rows, wrong)?;
+    names::claim_name(decision.rows, right)?;
     let bindings = read_bindings(decision.rows, &row)?;
     refuse_if_number_referenced(decision.rows, &row, &bindings)?;
     for (item, binding) in &bindings {

@@ -39,8 +39,7 @@ pub(super) fn is_scope_within_unit(
 pub(crate) fn give_moved_holds_to_agency(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let rows = &*decision.rows;
     let mut moved = Vec::new();
-    for record in decision.records.iter().filter(|it| it.refused.is_none() && decision.rules.accumulates_protections())
-    {
+    for record in decision.records.iter().filter(|it| it.refused.is_none()) {
         if record.act == Act::RefilingApply {
             for id in &record.items {
                 let Some(item) = ITEMS.read(rows, id)? else { continue };

@@ -17,7 +17,6 @@ use crate::{
         check::render_form_fields,
         clock,
         record::{Fact, Facts},
-        rules::Rules,
         step::Stop,
     },
     disposal::removal,
@@ -128,7 +127,7 @@ fn note_masked_copy_check(decision: &mut Decision<'_>, mut row: RequestRow, item
     let by = decision.calling_principal();
     let item = Some(item);
     let is_listed = row.checks.iter().any(|check| check.by == by && check.item == item);
-    if decision.rules.lists_masked_copy_views() && !is_listed {
+    if !is_listed {
         let at = decision.wall;
         let seq = decision.next_seq();
         row.checks.push(RequestHistoryEntry { act: Act::ViewBegin, by, at, seq, item });
@@ -188,7 +187,7 @@ pub(super) fn begin_duty_view(
     let session = SessionRow {
         ends_at: decision.wall.plus_ms(duty::VIEW_MS),
         deciding,
-        is_labelling: duty == Duty::Labelling && decision.rules.ends_all_decisions_by_validity(),
+        is_labelling: duty == Duty::Labelling,
         ..new_row_without_request(decision, reader, vec![item], None)
     };
     Ok((id, write_and_record_session(decision, id, &session, Act::ViewBegin, Rule::C5, facts)))
@@ -293,11 +292,8 @@ fn require_standing_view(
         (None, _) => Rule::C5.into(),
     };
     let sees_own_work = profile.standing_views.iter().filter(of_role).any(|view| view.over == Over::OwnActivity);
-    let listed_in = if sees_own_work && Rules::read(rows)?.has_specific_refusal_causes() {
-        activity::item_activity_naming_officer(rows, &reader.id, item, row)?
-    } else {
-        None
-    };
+    let listed_in =
+        if sees_own_work { activity::item_activity_naming_officer(rows, &reader.id, item, row)? } else { None };
     let person = &reader.id;
     let message = match (listed_in, narrower) {
         (Some(activity), _) => msg!("item-in-activity-but-not-own", person, activity),
@@ -337,15 +333,9 @@ fn describe_reader_tie_to_item(
 
 /// Where the text says 由使用部门, only a person of the owning unit carries it out, and nobody for the whole agency.
 /// A unit that still reaches an item after its refiling has it as evidence of its own case.
-fn require_owning_unit(
-    decision: &Decision<'_>,
-    reader: &PrincipalRow,
-    item: &ItemRow,
-    rule: &ActRule,
-) -> Result<(), Refusal> {
+fn require_owning_unit(reader: &PrincipalRow, item: &ItemRow, rule: &ActRule) -> Result<(), Refusal> {
     let unit = &item.description.unit;
-    let was_own = decision.rules.lets_unit_see_refiled_evidence()
-        && item.past_and_present_units().any(|unit| reader.covers_unit(unit));
+    let was_own = item.past_and_present_units().any(|unit| reader.covers_unit(unit));
     if reader.unit.is_some() && (reader.covers_unit(unit) || was_own) {
         return Ok(());
     }
@@ -425,7 +415,7 @@ fn check_granted_items(
         let item = read_sealed(rows, *id)?;
         check_rights_over_item(rows, reader, *id, &item)?;
         if rule.owning_unit {
-            require_owning_unit(decision, reader, &item, rule)?;
+            require_owning_unit(reader, &item, rule)?;
         }
         reading::check_readable(rows, ReadingRight::Grant(row), *id)?;
     }

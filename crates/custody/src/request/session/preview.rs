@@ -4,8 +4,7 @@
 //! figure or mark counts it, so a masked copy must still be opened before it is approved.
 //! So that nobody watches uncounted, only the console that began it reads under it, and a console passes on one picture.
 //!
-//! The record is a `session.read`, which is otherwise written only for refusals. Nobody chooses to write it, so a new act
-//! would stop the verifiers of 0.2.0 on the first day.
+//! The record is a `session.read`, which is otherwise written only for refusals.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,7 +52,7 @@ pub(crate) fn begin(decision: &mut Decision<'_>, command: &BeginPreview) -> Resu
     }
     let asked: BTreeSet<_> = command.items.iter().copied().collect();
     let (items, deciding) = match viewable_without_request(decision, &reader, &asked) {
-        Err(Stop::Refused(refusal)) if decision.rules.allows_previews_for_approvers() => {
+        Err(Stop::Refused(refusal)) => {
             let (request, items) = find_request_to_approve(decision, &reader, &asked)?.ok_or(refusal)?;
             (items, Some(request))
         }

@@ -7,7 +7,7 @@ use strongroom_custody::{
     command::RestrictItem,
     keeping::{Class, RestrictionKind},
 };
-use strongroom_types::{PrincipalId, RecordSeq};
+use strongroom_types::RecordSeq;
 
 use crate::{
     diary::{Event, ties::Ties},
@@ -23,9 +23,6 @@ pub(crate) struct Mark {
     pub(crate) on: Item,
     pub(crate) kind: Kind,
     pub(crate) seq: RecordSeq,
-    /// The same person has set it again since, in the same words.
-    pub(crate) is_repeated: bool,
-    said: (Option<PrincipalId>, String),
     /// An office has decided that these files do not show what it is about.
     released: BTreeSet<Content>,
 }
@@ -48,8 +45,8 @@ impl Marks {
 
     pub(super) fn note_event(&mut self, event: &Event<'_>, ties: &Ties) {
         match event.command {
-            Command::RestrictItem(RestrictItem { item, kind: Some(kind), reason }) => {
-                self.add(event, Item::from_id(*item), Kind::Restriction(*kind), reason)
+            Command::RestrictItem(RestrictItem { item, kind: Some(kind), .. }) => {
+                self.add(event, Item::from_id(*item), Kind::Restriction(*kind))
             }
             Command::RestrictItem(lift) => self.lift_own_restriction(Item::from_id(lift.item), None),
             Command::LiftRestriction(lift) => match lift.record {
@@ -62,17 +59,13 @@ impl Marks {
             Command::ClassifyItem(set) if set.lifts => {
                 self.end_classes(Item::from_id(set.item), |class| class == set.class, ties)
             }
-            Command::ClassifyItem(set) => self.add(event, Item::from_id(set.item), Kind::Class(set.class), &set.basis),
+            Command::ClassifyItem(set) => self.add(event, Item::from_id(set.item), Kind::Class(set.class)),
             _ => {}
         }
     }
 
-    fn add(&mut self, event: &Event<'_>, on: Item, kind: Kind, words: &str) {
-        let said = (event.by.clone(), words.to_owned());
-        for earlier in &mut self.0 {
-            earlier.is_repeated |= (earlier.on, earlier.kind, &earlier.said) == (on, kind, &said);
-        }
-        self.0.push(Mark { on, kind, seq: event.seq, is_repeated: false, said, released: BTreeSet::new() });
+    fn add(&mut self, event: &Event<'_>, on: Item, kind: Kind) {
+        self.0.push(Mark { on, kind, seq: event.seq, released: BTreeSet::new() });
     }
 
     /// One command lifts one restriction, however many fit.

@@ -1,7 +1,6 @@
 //! Draws restrictions and classes, and their lifting.
 
 use strongroom_custody::{
-    base::rules::Rules,
     command::{ClassifyItem, LiftRestriction, RestrictItem},
     keeping::{Class, RestrictionKind},
 };
@@ -69,8 +68,6 @@ pub(crate) fn classify_item_step(hand: &mut Hand<'_>) -> Option<Step> {
         (Some(mark), 1 | 2) => (mark.on.id(), class, hand.dice.one_in(6)),
         _ => (any, class, hand.dice.one_in(6)),
     };
-    // Earlier rules do not know the field.
-    let lifts = lifts && Rules::read(&hand.world.rows).expect("reads").0 >= 7;
     step_by_person(hand.dice.pick(&OFFICES), ClassifyItem { item, class, basis: hand.pick_reason(), lifts })
 }
 

@@ -10,12 +10,11 @@ use crate::{
 };
 
 const LAW: &str = "adding never loosens";
-pub(crate) const RESTRICTIONS_ADD_UP: Clause = Clause { law: LAW, says: "a restriction weakens no other" };
-pub(crate) const CLASSES_ADD_UP: Clause = Clause { law: LAW, says: "a class weakens no other" };
+const RESTRICTIONS_ADD_UP: Clause = Clause { law: LAW, says: "a restriction weakens no other" };
+const CLASSES_ADD_UP: Clause = Clause { law: LAW, says: "a class weakens no other" };
 const READING: Clause = Clause { law: LAW, says: "only a lifting makes an item more readable" };
 const TERM: Clause = Clause { law: LAW, says: "only a release, a correction or a case's end shortens a term" };
-pub(crate) const TIME: Clause =
-    Clause { law: LAW, says: "time shortens a term only by a correction that still counts" };
+const TIME: Clause = Clause { law: LAW, says: "time shortens a term only by a correction that still counts" };
 const ERASING: Clause = Clause { law: LAW, says: "an addition lets nothing go" };
 
 pub(super) fn check_protections_add_up(change: &Change<'_>, faults: &mut Faults) {

@@ -13,10 +13,10 @@ use crate::{
 };
 
 const LAW: &str = "content, not rows";
-pub(crate) const KEPT: Clause = Clause { law: LAW, says: "a reason to keep one member keeps all" };
-pub(crate) const RESTRICTED: Clause = Clause { law: LAW, says: "a restriction on one member restricts all" };
-pub(crate) const HELD: Clause = Clause { law: LAW, says: "a hold on a member keeps all, also when that is gone" };
-pub(crate) const SEALED: Clause = Clause { law: LAW, says: "what first arrives from a sealed camera is a secret" };
+const KEPT: Clause = Clause { law: LAW, says: "a reason to keep one member keeps all" };
+const RESTRICTED: Clause = Clause { law: LAW, says: "a restriction on one member restricts all" };
+const HELD: Clause = Clause { law: LAW, says: "a hold on a member keeps all, also when that is gone" };
+const SEALED: Clause = Clause { law: LAW, says: "what first arrives from a sealed camera is a secret" };
 const CLASSED: Clause = Clause { law: LAW, says: "each class forbids its acts for a film and its parts" };
 const QUARANTINE: Clause = Clause { law: LAW, says: "a part is in quarantine while one of its films is" };
 const LISTS: Clause = Clause { law: LAW, says: "no search shows a restricted recording's marker to an outsider" };

@@ -29,16 +29,15 @@ use crate::{
 
 const LAW: &str = "decisions end";
 const SECOND: Clause = Clause { law: LAW, says: "a second signature completes no first one that has ended" };
-pub(crate) const ERASURE: Clause = Clause { law: LAW, says: "an approval that has ended erases nothing" };
+const ERASURE: Clause = Clause { law: LAW, says: "an approval that has ended erases nothing" };
 const DROPS_OUT: Clause = Clause { law: LAW, says: "what is restricted after an approval is not disposed of" };
-pub(crate) const WAITING: Clause = Clause { law: LAW, says: "a change that has ended while it waited takes no effect" };
+const WAITING: Clause = Clause { law: LAW, says: "a change that has ended while it waited takes no effect" };
 const MANDATE: Clause = Clause { law: LAW, says: "nobody approves under a mandate that has ended" };
 const GRANT: Clause = Clause { law: LAW, says: "a grant that has ended reads nothing" };
-pub(crate) const OLDER: Clause =
-    Clause { law: LAW, says: "no grant from before a restriction reads what that reaches" };
+const OLDER: Clause = Clause { law: LAW, says: "no grant from before a restriction reads what that reaches" };
 const CLOSED: Clause = Clause { law: LAW, says: "no earlier grant reads an item once it is more restricted" };
 const VIEW: Clause = Clause { law: LAW, says: "a view that has ended reads nothing" };
-pub(crate) const LIST: Clause = Clause { law: LAW, says: "a view ends with its list" };
+const LIST: Clause = Clause { law: LAW, says: "a view ends with its list" };
 const REACH: Clause = Clause { law: LAW, says: "a view goes on only while its reader could begin it" };
 
 /// No move has this number, so its session is new.

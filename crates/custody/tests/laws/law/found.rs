@@ -16,7 +16,7 @@ use crate::{
 };
 
 const LAW: &str = "found means kept";
-pub(crate) const SHOWN: Clause = Clause { law: LAW, says: "a hold keeps what its search shows" };
+const SHOWN: Clause = Clause { law: LAW, says: "a hold keeps what its search shows" };
 const SHOWN_EARLIER: Clause = Clause { law: LAW, says: "a hold keeps what its search has shown" };
 const VISIT: Clause = Clause { law: LAW, says: "a hold on an item keeps the visit that its page shows" };
 

@@ -26,9 +26,9 @@ use crate::{
 
 const LAW: &str = "lifting is exact";
 const UNDONE: Clause = Clause { law: LAW, says: "adding a reason and lifting it leaves all as it was" };
-pub(crate) const HOLD: Clause = Clause { law: LAW, says: "a hold keeps an item until it is released" };
+const HOLD: Clause = Clause { law: LAW, says: "a hold keeps an item until it is released" };
 const ENTRY: Clause = Clause { law: LAW, says: "an extension, trigger or binding stands until it is corrected" };
-pub(crate) const MARK: Clause = Clause { law: LAW, says: "a restriction or class stands until it is lifted" };
+const MARK: Clause = Clause { law: LAW, says: "a restriction or class stands until it is lifted" };
 const ROLE: Clause = Clause { law: LAW, says: "a custodian lifts no secret, and only legal ends a class" };
 const OWN_CASE: Clause = Clause { law: LAW, says: "a refiling leaves a unit the evidence of its own case" };
 const LATE_PART: Clause = Clause { law: LAW, says: "a part that comes after its film's removal is a suspected secret" };

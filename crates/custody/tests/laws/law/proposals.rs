@@ -27,7 +27,7 @@ use crate::{
 const LAW: &str = "proposals change nothing";
 const READINGS: Clause = Clause { law: LAW, says: "until one is in force, other readings are as before" };
 const WITHDRAWN: Clause = Clause { law: LAW, says: "a withdrawn one leaves only its records" };
-pub(crate) const DOUBT: Clause = Clause { law: LAW, says: "a doubt keeps its item" };
+const DOUBT: Clause = Clause { law: LAW, says: "a doubt keeps its item" };
 const BINDING: Clause = Clause { law: LAW, says: "a binding that waits keeps its item" };
 const SUSPICION: Clause = Clause { law: LAW, says: "a suspected secret is kept" };
 const INSPECTION: Clause = Clause { law: LAW, says: "the inspection of a complaint keeps its items" };

@@ -21,7 +21,7 @@ use crate::{
 
 const LAW: &str = "roads are equal";
 const ON_ARRIVAL: Clause = Clause { law: LAW, says: "a film and its companion arrive with the same protections" };
-pub(crate) const AFTERWARDS: Clause = Clause { law: LAW, says: "a later hold or restriction reaches the same files" };
+const AFTERWARDS: Clause = Clause { law: LAW, says: "a later hold or restriction reaches the same files" };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Road {

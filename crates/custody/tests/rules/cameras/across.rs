@@ -21,24 +21,20 @@ use strongroom_types::{
 use crate::{
     activities,
     cameras::{
-        cluster_upgraded_from_v5, cluster_with_unit_staff, film_seal, misfiled_items_with_right_unit,
-        move_camera_command, refile_items_command, unit_of_item,
+        cluster_with_unit_staff, film_seal, misfiled_items_with_right_unit, move_camera_command, refile_items_command,
+        unit_of_item,
     },
     disposals,
-    fixture::{Cluster, DAY, HOUR, START, fields, item_id, key_hash_of, parse_id, small_original_seal, submit_command},
+    fixture::{Cluster, DAY, HOUR, START, fields, item_id, key_hash_of, parse_id, submit_command},
     holders,
     holds::hold_on_query,
     units,
 };
 
-/// Item 1 is from the camera of U2, which keeps for a year. It is filed under U1, which keeps for six months.
+/// Item 1 is from the camera of U2, which keeps for a year. It is filed under U1, which keeps for six months,
+/// and is in the activity A-7 of U1.
 fn cluster_with_misfiled_item() -> Cluster {
-    let mut seal = small_original_seal(1, "U1");
-    seal.open.description.device = parse_id("D2");
-    cluster_upgraded_from_v5(|cluster| {
-        cluster.apply_ok("recorder", activities::open_activity_command("A-7", "U1"));
-        cluster.apply_ok("station", seal.into());
-    })
+    Cluster::stored("rules-5/misfiled-film-of-activity")
 }
 
 fn refile_to_camera_unit(cluster: &mut Cluster) {
@@ -205,15 +201,14 @@ fn a_unit_can_request_its_own_case_after_a_film_of_it_was_refiled() {
     let mut cluster = cluster_with_misfiled_item();
     register_person(&mut cluster, "legal-u1", Role::Legal, "U1");
     let refusals = [false, true].map(|is_evidence| {
-        crate::recordings::run_under_old_and_new_rules(&cluster, |cluster| {
-            cluster.apply_ok("legal", crate::cases::open_case_command("C-1", "U1"));
-            if is_evidence {
-                cluster.apply_ok("legal", crate::cases::bind_case_command("C-1", &[1]));
-            }
-            refile_to_camera_unit(cluster);
-            let asked = submit_command(RequestAct::Copy, &[1], &[("reason", "诉讼"), ("produced-by", "王五")]);
-            cluster.apply_as("legal-u1", asked.into()).err().map(|refusal| refusal.reason)
-        })
+        let mut cluster = cluster.clone();
+        cluster.apply_ok("legal", crate::cases::open_case_command("C-1", "U1"));
+        if is_evidence {
+            cluster.apply_ok("legal", crate::cases::bind_case_command("C-1", &[1]));
+        }
+        refile_to_camera_unit(&mut cluster);
+        let asked = submit_command(RequestAct::Copy, &[1], &[("reason", "诉讼"), ("produced-by", "王五")]);
+        cluster.apply_as("legal-u1", asked.into()).err().map(|refusal| refusal.reason)
     });
-    assert_eq!(refusals, [[Some(Reason::OutsideUnit); 2], [Some(Reason::OutsideUnit), None]]);
+    assert_eq!(refusals, [Some(Reason::OutsideUnit), None]);
 }

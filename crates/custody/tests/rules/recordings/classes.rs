@@ -12,9 +12,9 @@ use strongroom_profile::inbox::Kind;
 use strongroom_types::Reason;
 
 use super::{
-    apply_all_as_station, cluster_at_rules_version_6, cluster_with_files, is_readable,
+    apply_all_as_station, cluster_with_files, is_readable,
     restrictions::{self, classify},
-    run_under_old_and_new_rules, seal_companion_command, seal_film_command, upgrade_from_6,
+    seal_companion_command, seal_film_command,
 };
 use crate::{
     fixture::{Cluster, DAY, item_id},
@@ -37,15 +37,12 @@ pub(super) fn lift(number: u8, class: Class) -> Command {
 #[test]
 fn a_lesser_class_ends_no_state_secret_on_any_member() {
     for on in [1, 2, 3] {
-        let found = run_under_old_and_new_rules(
-            &cluster_with_files([seal_film_command(1, 1), seal_companion_command(2, 2, 1), seal_film_command(3, 1)]),
-            |cluster| {
-                cluster.apply_ok("secrecy", classify(1, StateSecret));
-                cluster.apply_ok("legal", classify(on, PersonalPrivacy));
-                (classes(cluster, on), is_readable(cluster, on))
-            },
-        );
-        assert_eq!(found, [(vec![PersonalPrivacy], true), (vec![StateSecret, PersonalPrivacy], false)], "{on}");
+        let mut cluster =
+            cluster_with_files([seal_film_command(1, 1), seal_companion_command(2, 2, 1), seal_film_command(3, 1)]);
+        cluster.apply_ok("secrecy", classify(1, StateSecret));
+        cluster.apply_ok("legal", classify(on, PersonalPrivacy));
+        let found = (classes(&cluster, on), is_readable(&cluster, on));
+        assert_eq!(found, (vec![StateSecret, PersonalPrivacy], false), "{on}");
     }
 }
 
@@ -76,25 +73,11 @@ fn legal_ends_one_class_or_all() {
     assert_eq!(classes(&cluster, 3), [StateSecret], "a lifting overrules only what came before it");
 }
 
+/// Items 1, 2, 4 and 5 were made state secrets. Then item 1 was classed as private, item 3, which has the bytes of
+/// item 2, as a trade secret, and item 4 as open and then as private.
 #[test]
 fn the_upgrade_restores_an_overwritten_class_and_puts_it_before_its_offices() {
-    let mut cluster = cluster_at_rules_version_6();
-    apply_all_as_station(
-        &mut cluster,
-        [
-            seal_film_command(1, 1),
-            seal_film_command(2, 2),
-            seal_film_command(3, 2),
-            seal_film_command(4, 4),
-            seal_film_command(5, 5),
-        ],
-    );
-    let said = [(1, PersonalPrivacy), (3, TradeSecret), (4, Open), (4, PersonalPrivacy)];
-    for (number, class) in [1, 2, 4, 5].map(|it| (it, StateSecret)).into_iter().chain(said) {
-        cluster.apply_ok("legal", classify(number, class));
-    }
-    assert_eq!([1, 2, 4, 5].map(|it| is_readable(&cluster, it)), [true, true, true, false]);
-    upgrade_from_6(&mut cluster);
+    let mut cluster = Cluster::upgraded("rules-6/overwritten-classes");
     let expected =
         [vec![StateSecret, PersonalPrivacy], vec![StateSecret, TradeSecret], vec![PersonalPrivacy], vec![StateSecret]];
     assert_eq!([1, 2, 4, 5].map(|it| classes(&cluster, it)), expected);

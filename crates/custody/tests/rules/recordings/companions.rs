@@ -1,7 +1,6 @@
 //! Which film a companion is tied to, and to which it is not.
 
-use strongroom_custody::{Command, command::AddDevice, item::Description, keeping::RestrictionKind::SuspectedSecret};
-use strongroom_profile::equipment::DeviceType;
+use strongroom_custody::{Command, item::Description, keeping::RestrictionKind::SuspectedSecret};
 use strongroom_types::UnixMillis;
 
 use super::{
@@ -145,32 +144,11 @@ fn a_preview_that_had_no_tie_gets_no_new_term_when_it_comes_back_with_its_film()
     assert!(cluster.item_row(4).has_returned_after_disposal() && super::may_be_disposed_of(&cluster, 3));
 }
 
+/// Film 1 came before its camera was registered. Afterwards came preview 2, which names it, and its bytes as item 3.
 #[test]
 fn a_preview_waits_with_the_copy_that_it_names_also_after_an_upgrade_has_tied_it_to_an_admitted_one() {
-    let of_new_camera = |number, bytes, name: &'static str| {
-        seal_file_command(number, bytes, 4096, move |about| {
-            (about.device, about.file_name) = (parse_id("D9"), name.to_owned());
-            if name == "F1.LRV" {
-                mark_as_companion(about, Some(1));
-            }
-        })
-    };
-    let mut cluster = super::cluster_at_rules_version_6();
-    apply_all_as_station(&mut cluster, [of_new_camera(1, 1, "F1.MP4")]);
-    let camera = AddDevice {
-        device: parse_id("D9"),
-        unit: parse_id("U1"),
-        device_type: DeviceType::Bwc,
-        brand_model: String::new(),
-        asset: None,
-    };
-    cluster.apply_ok("custodian", camera.into());
-    apply_all_as_station(&mut cluster, [of_new_camera(2, 2, "F1.LRV"), of_new_camera(3, 1, "F1.MP4")]);
-    let readable = |cluster: &Cluster| [1, 2, 3].map(|number| is_readable(cluster, number));
-    assert_eq!(readable(&cluster), [false, false, true]);
-
-    super::upgrade_from_6(&mut cluster);
-    assert_eq!(readable(&cluster), [false, false, true]);
+    let cluster = Cluster::upgraded("rules-6/preview-of-quarantined-film");
+    assert_eq!([1, 2, 3].map(|number| is_readable(&cluster, number)), [false, false, true]);
 }
 
 #[test]

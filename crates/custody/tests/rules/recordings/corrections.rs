@@ -2,15 +2,14 @@
 
 use strongroom_custody::{
     Command,
-    base::rules::{Rules, VERSION},
     command::{ExtendItem, RevokePrincipal, TriggerItem, WithdrawCorrection},
     keeping::{RestrictionKind::SuspectedSecret, correction::Mistake},
 };
 use strongroom_types::{CorrectionId, Reason};
 
 use super::{
-    apply_all_as_station, cluster_at_rules_version_6, cluster_with_files, may_be_disposed_of, remove,
-    restrictions::restrict_as_legal, run_under_old_and_new_rules, seal_file_command, upgrade_from_6,
+    apply_all_as_station, cluster_with_files, may_be_disposed_of, remove, restrictions::restrict_as_legal,
+    seal_file_command,
 };
 use crate::{
     activities,
@@ -52,25 +51,20 @@ fn the_trigger_of_an_activity_is_corrected_through_its_removed_film() {
 
 #[test]
 fn a_correction_is_withdrawn_after_its_film_was_removed() {
-    for is_removed_before_upgrade in [false, true] {
-        let mut cluster = if is_removed_before_upgrade { cluster_at_rules_version_6() } else { Cluster::new() };
-        apply_all_as_station(&mut cluster, [seal_in_visit_command(1, "A-1"), seal_in_visit_command(2, "A-1")]);
-        let mistake = set_mistaken_trigger(&mut cluster, 1);
-        cluster.apply_ok("legal", propose_correction_command(mistake));
-        cluster.apply_ok("head", approve_correction_command(1));
-        remove_secret(&mut cluster, 1);
-        // The revocation comes before the upgrade's first tick.
-        let mut revoked = cluster.clone();
-        VERSION.write(&mut revoked.rows, &(), &Rules::NEWEST.0);
-        if is_removed_before_upgrade {
-            upgrade_from_6(&mut cluster);
-        }
+    let mut cluster = cluster_with_files([seal_in_visit_command(1, "A-1"), seal_in_visit_command(2, "A-1")]);
+    let mistake = set_mistaken_trigger(&mut cluster, 1);
+    cluster.apply_ok("legal", propose_correction_command(mistake));
+    cluster.apply_ok("head", approve_correction_command(1));
+    remove_secret(&mut cluster, 1);
+    // Earlier rules took the same steps. There the revocation comes before the upgrade's first tick.
+    let name = "rules-6/correction-of-removed-film";
+    for (mut revoked, mut withdrawn) in [(cluster.clone(), cluster), (Cluster::stored(name), Cluster::upgraded(name))] {
         revoked.apply_ok(
             "security",
             RevokePrincipal { principal: parse_id("head"), reason: "密钥被盗".to_owned() }.into(),
         );
-        cluster.apply_ok("legal", withdraw());
-        for mut cluster in [cluster, revoked] {
+        withdrawn.apply_ok("legal", withdraw());
+        for mut cluster in [withdrawn, revoked] {
             cluster.pass_time_and_tick(200 * DAY);
             assert!(!may_be_disposed_of(&cluster, 2));
         }
@@ -95,11 +89,9 @@ fn a_trigger_on_two_spellings_of_an_activity_ends_by_one_correction() {
 fn a_clip_is_extended_while_the_longer_extension_of_its_film_is_corrected() {
     let extend =
         |number, days| ExtendItem { item: item_id(number), until: START.plus_ms(days * DAY), reason: "复议".into() };
-    let refusals = run_under_old_and_new_rules(&derived::cluster_with_derived_items(), |cluster| {
-        let wrong = seq_from_recorded_answer(cluster.apply_ok("legal", extend(3, 9000).into()));
-        cluster.assert_refused("legal", extend(7, 900).into(), Reason::RetentionShortenRefused);
-        cluster.apply_ok("legal", propose_correction_command(Mistake::Extension(item_id(3), wrong)));
-        cluster.apply_as("legal", extend(7, 900).into()).err().map(|refusal| refusal.reason)
-    });
-    assert_eq!(refusals, [Some(Reason::RetentionShortenRefused), None]);
+    let mut cluster = derived::cluster_with_derived_items();
+    let wrong = seq_from_recorded_answer(cluster.apply_ok("legal", extend(3, 9000).into()));
+    cluster.assert_refused("legal", extend(7, 900).into(), Reason::RetentionShortenRefused);
+    cluster.apply_ok("legal", propose_correction_command(Mistake::Extension(item_id(3), wrong)));
+    cluster.apply_ok("legal", extend(7, 900).into());
 }

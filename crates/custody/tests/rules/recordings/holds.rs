@@ -15,8 +15,8 @@ use strongroom_profile::{acts::RequestAct, inbox::Kind};
 use strongroom_types::Reason;
 
 use super::{
-    apply_all_as_station, cluster_with_files, is_held, may_be_disposed_of, run_under_old_and_new_rules,
-    seal_companion_command, seal_file_command, seal_film_command,
+    apply_all_as_station, cluster_with_files, is_held, may_be_disposed_of, seal_companion_command, seal_file_command,
+    seal_film_command,
 };
 use crate::{
     activities, corrections, devices, disposals,
@@ -290,52 +290,40 @@ fn a_second_complaint_is_a_trigger_of_its_own() {
 
 #[test]
 fn a_hold_that_names_a_removed_film_keeps_what_stays_of_its_recording() {
-    let is_held = run_under_old_and_new_rules(
-        &cluster_with_files([seal_film_command(1, 1), seal_film_command(2, 2)]),
-        |cluster| {
-            super::restrictions::restrict_as_legal(cluster, 1, SuspectedSecret, "疑似");
-            super::remove(cluster, &[1]);
-            super::apply_all_as_station(cluster, [super::name_only_companion_command(3, 1)]);
-            cluster.apply_ok("legal", hold_on_items("H", &[1, 2]));
-            cluster.reasons_to_keep(3).iter().any(|kept| kept.by.hold_id().is_some())
-        },
-    );
-    assert_eq!(is_held, [false, true]);
+    let mut cluster = cluster_with_files([seal_film_command(1, 1), seal_film_command(2, 2)]);
+    super::restrictions::restrict_as_legal(&mut cluster, 1, SuspectedSecret, "疑似");
+    super::remove(&mut cluster, &[1]);
+    super::apply_all_as_station(&mut cluster, [super::name_only_companion_command(3, 1)]);
+    cluster.apply_ok("legal", hold_on_items("H", &[1, 2]));
+    assert!(cluster.reasons_to_keep(3).iter().any(|kept| kept.by.hold_id().is_some()));
 }
 
 #[test]
 fn a_trigger_that_is_corrected_in_one_visit_still_reaches_a_later_one() {
-    let is_kept = run_under_old_and_new_rules(
-        &cluster_with_files([seal_film_command(1, 1), seal_film_command(2, 2), seal_film_command(3, 3)]),
-        |cluster| {
-            let join = |cluster: &mut Cluster, activity: &str, numbers: &[u8]| {
-                cluster.apply_ok("recorder", activities::open_activity_command(activity, "U1"));
-                for number in numbers {
-                    let attach = AttachItem {
-                        activity: parse_id(activity),
-                        item: item_id(*number),
-                        phase: None,
-                        angle: None,
-                        detach: None,
-                    };
-                    cluster.apply_ok("custodian", attach.into());
-                }
+    let mut cluster = cluster_with_files([seal_film_command(1, 1), seal_film_command(2, 2), seal_film_command(3, 3)]);
+    let join = |cluster: &mut Cluster, activity: &str, numbers: &[u8]| {
+        cluster.apply_ok("recorder", activities::open_activity_command(activity, "U1"));
+        for number in numbers {
+            let attach = AttachItem {
+                activity: parse_id(activity),
+                item: item_id(*number),
+                phase: None,
+                angle: None,
+                detach: None,
             };
-            join(cluster, "A-1", &[1, 2]);
-            join(cluster, "A-2", &[1]);
-            let trigger =
-                TriggerItem {
-                    item: item_id(1), code: "t1".to_owned(), basis: "投诉".to_owned(), whole_activity: true
-                };
-            let record = corrections::seq_from_recorded_answer(cluster.apply_ok("legal", trigger.into()));
-            join(cluster, "A-3", &[1, 3]);
-            cluster.apply_ok("legal", corrections::propose_correction_command(Mistake::Trigger(item_id(2), record)));
-            cluster.apply_ok("head", corrections::approve_correction_command(1));
-            cluster.pass_time_and_tick(200 * DAY);
-            [1, 3].map(|it| !may_be_disposed_of(cluster, it))
-        },
-    );
-    assert_eq!(is_kept, [[true, false], [true, true]]);
+            cluster.apply_ok("custodian", attach.into());
+        }
+    };
+    join(&mut cluster, "A-1", &[1, 2]);
+    join(&mut cluster, "A-2", &[1]);
+    let trigger =
+        TriggerItem { item: item_id(1), code: "t1".to_owned(), basis: "投诉".to_owned(), whole_activity: true };
+    let record = corrections::seq_from_recorded_answer(cluster.apply_ok("legal", trigger.into()));
+    join(&mut cluster, "A-3", &[1, 3]);
+    cluster.apply_ok("legal", corrections::propose_correction_command(Mistake::Trigger(item_id(2), record)));
+    cluster.apply_ok("head", corrections::approve_correction_command(1));
+    cluster.pass_time_and_tick(200 * DAY);
+    assert_eq!([1, 3].map(|it| !may_be_disposed_of(&cluster, it)), [true, true]);
 }
 
 #[test]
@@ -344,28 +332,33 @@ fn every_spelling_of_an_activity_is_held_also_if_it_came_before_the_opening() {
         super::seal_file_command(number, number, 1000, |about| about.activity = Some(parse_id(activity)))
     };
     for (on, other) in [(1, 2), (2, 1)] {
-        let is_held = run_under_old_and_new_rules(&Cluster::new(), |cluster| {
-            super::apply_all_as_station(cluster, [named(1, "巡[2026]8号")]);
-            cluster.apply_ok("recorder", activities::open_activity_command("巡〔2026〕8号", "U1"));
-            super::apply_all_as_station(cluster, [named(2, "巡〔2026〕8号")]);
-            cluster.apply_ok("legal", hold_on_whole_activity("H", on));
-            let was_held = super::is_held(cluster, other);
-            super::upgrade_from_6(cluster);
-            assert!(super::is_held(cluster, other), "the upgrade joins them too");
-            was_held
-        });
-        assert_eq!(is_held, [false, true], "{on}");
+        let mut cluster = Cluster::new();
+        super::apply_all_as_station(&mut cluster, [named(1, "巡[2026]8号")]);
+        cluster.apply_ok("recorder", activities::open_activity_command("巡〔2026〕8号", "U1"));
+        super::apply_all_as_station(&mut cluster, [named(2, "巡〔2026〕8号")]);
+        cluster.apply_ok("legal", hold_on_whole_activity("H", on));
+        assert!(is_held(&cluster, other), "{on}");
+        crate::refill::review_protections_again(&mut cluster);
+        assert!(is_held(&cluster, other), "{on}");
+    }
+}
+
+/// Item 1 named its activity in another spelling before the opening, and item 2 in the right one after it.
+/// A hold names one of them with its whole activity.
+#[test]
+fn the_upgrade_holds_every_spelling_of_an_activity() {
+    for (on, other) in [(1, 2), (2, 1)] {
+        let cluster = Cluster::upgraded(&format!("rules-6/hold-on-spelling-{on}"));
+        assert!(is_held(&cluster, other), "{on}");
     }
 }
 
 #[test]
 fn a_units_hold_that_the_agency_widens_beyond_the_unit_is_the_agencys() {
-    let may_sign = run_under_old_and_new_rules(&Cluster::with_items(), |cluster| {
-        cluster.apply_ok("legal-u2", hold_on_items("H", &[3]));
-        cluster.apply_ok("legal", hold_on_items("H", &[1]));
-        cluster.apply_as("legal-u2", crate::holds::release("H")).is_ok()
-    });
-    assert_eq!(may_sign, [true, false]);
+    let mut cluster = Cluster::with_items();
+    cluster.apply_ok("legal-u2", hold_on_items("H", &[3]));
+    cluster.apply_ok("legal", hold_on_items("H", &[1]));
+    cluster.assert_refused("legal-u2", release("H"), Reason::OutsideUnit);
 }
 
 #[test]
@@ -374,11 +367,9 @@ fn so_is_one_whose_case_moves_to_another_unit() {
     cluster.apply_ok("legal-u2", crate::cases::open_case_command("C-1", "U2"));
     cluster.apply_ok("legal-u2", crate::holds::hold_on_case("H", "C-1"));
     let offer = crate::transfers::submit_offer(&mut cluster, "legal-u2", "C-1", "U1");
-    let may_sign = run_under_old_and_new_rules(&cluster, |cluster| {
-        cluster.apply_ok("legal", crate::transfers::accept_offer_command("C-1", offer));
-        cluster.apply_as("legal-u2", crate::holds::release("H")).is_ok()
-    });
-    assert_eq!(may_sign, [true, false]);
+
+    cluster.apply_ok("legal", crate::transfers::accept_offer_command("C-1", offer));
+    cluster.assert_refused("legal-u2", release("H"), Reason::OutsideUnit);
 }
 
 #[test]
@@ -388,22 +379,19 @@ fn a_hold_that_names_only_a_removed_film_keeps_the_rest_of_its_visit() {
     attach_items_to_activity(&mut cluster, &[1, 2]);
     super::restrictions::restrict_as_legal(&mut cluster, 1, SuspectedSecret, "疑似");
     super::remove(&mut cluster, &[1]);
-    let is_held = run_under_old_and_new_rules(&cluster, |cluster| {
-        cluster.apply_as("legal", hold_on_whole_activity("H", 1)).is_ok() && super::is_held(cluster, 2)
-    });
-    assert_eq!(is_held, [false, true]);
+
+    cluster.apply_ok("legal", hold_on_whole_activity("H", 1));
+    assert!(is_held(&cluster, 2));
 }
 
 #[test]
 fn a_hold_that_names_only_a_disposed_film_waits_for_it() {
     let mut cluster = cluster_with_files([seal_film_command(1, 1), seal_film_command(2, 2)]);
     super::dispose(&mut cluster, &[1]);
-    let outcome = run_under_old_and_new_rules(&cluster, |cluster| {
-        let is_placed = cluster.apply_as("legal", hold_on_items("H", &[1])).is_ok();
-        apply_all_as_station(cluster, [seal_film_command(3, 1)]);
-        [is_placed, is_held(cluster, 3), is_held(cluster, 2)]
-    });
-    assert_eq!(outcome, [[false, false, false], [true, true, false]]);
+
+    cluster.apply_ok("legal", hold_on_items("H", &[1]));
+    apply_all_as_station(&mut cluster, [seal_film_command(3, 1)]);
+    assert_eq!([3, 2].map(|it| is_held(&cluster, it)), [true, false]);
 }
 
 #[test]
@@ -419,13 +407,11 @@ fn a_units_hold_that_the_agency_widens_to_another_units_disposed_film_is_the_age
 fn a_hold_that_names_a_disposed_film_covers_it_when_it_comes_back() {
     let mut cluster = cluster_with_files([seal_film_command(1, 1), seal_film_command(2, 2)]);
     super::dispose(&mut cluster, &[1]);
-    let is_held = run_under_old_and_new_rules(&cluster, |cluster| {
-        cluster.apply_ok("legal", hold_on_items("H", &[1, 2]));
-        apply_all_as_station(cluster, [seal_film_command(3, 1)]);
-        let is_held_now = is_held(cluster, 3);
-        cluster.apply_ok("legal", release("H"));
-        cluster.apply_ok("head", release("H"));
-        [is_held_now, is_held(cluster, 3)]
-    });
-    assert_eq!(is_held, [[false, false], [true, false]]);
+
+    cluster.apply_ok("legal", hold_on_items("H", &[1, 2]));
+    apply_all_as_station(&mut cluster, [seal_film_command(3, 1)]);
+    assert!(is_held(&cluster, 3));
+    cluster.apply_ok("legal", release("H"));
+    cluster.apply_ok("head", release("H"));
+    assert!(!is_held(&cluster, 3));
 }

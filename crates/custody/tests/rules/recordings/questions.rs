@@ -131,12 +131,12 @@ fn a_complaint_keeps_until_its_result_and_a_spot_check_for_ninety_days() {
     cluster.pass_time_and_tick(90 * DAY - 1);
     assert_eq!(
         open_questions_of_item(&cluster, first),
-        [of, InspectionId::Draw(draw.id)].map(|of| OpenQuestion::Inspection(of, of.to_string()))
+        [of, InspectionId::Draw(draw.id)].map(OpenQuestion::Inspection)
     );
     cluster.pass_time_and_tick(1);
-    assert_eq!(open_questions_of_item(&cluster, first), [OpenQuestion::Inspection(of, of.to_string())]);
+    assert_eq!(open_questions_of_item(&cluster, first), [OpenQuestion::Inspection(of)]);
     cluster.pass_time_and_tick(400 * DAY);
-    assert_eq!(open_questions_of_item(&cluster, first), [OpenQuestion::Inspection(of, of.to_string())]);
+    assert_eq!(open_questions_of_item(&cluster, first), [OpenQuestion::Inspection(of)]);
     let mut left = cluster.clone();
     revoke_principal(&mut left, draw.inspector.as_str());
     let is_told =

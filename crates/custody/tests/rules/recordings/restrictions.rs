@@ -14,7 +14,7 @@ use strongroom_types::{MediaType, Reason, RecordSeq, limits};
 
 use super::{
     apply_all_as_station, cluster_with_files, dispose, is_readable, name_only_companion_command,
-    run_under_old_and_new_rules, seal_companion_command, seal_file_command, seal_film_command, upgrade_from_6,
+    seal_companion_command, seal_file_command, seal_film_command,
 };
 use crate::{
     corrections, derived,
@@ -352,18 +352,20 @@ fn after_a_restore_footage_is_read_only_under_a_request_until_two_offices_resume
 
 #[test]
 fn two_offices_that_give_the_same_reason_set_two_restrictions() {
-    let is_open_after_one_lifting =
-        run_under_old_and_new_rules(&cluster_with_files([seal_film_command(1, 1)]), |cluster| {
-            cluster.apply_ok("secrecy", removals::restrict(1, SuspectedSecret));
-            let second = RecordSeq(cluster.records.len() as u64);
-            cluster.apply_ok("legal", removals::restrict(1, SuspectedSecret));
-            cluster.apply_ok("legal", lift(1, None, Some(second)));
-            let was_open = is_readable(cluster, 1);
-            upgrade_from_6(cluster);
-            assert_eq!(kinds(cluster, 1), [SuspectedSecret], "the upgrade restores the first, and only once");
-            was_open
-        });
-    assert_eq!(is_open_after_one_lifting, [true, false]);
+    let mut cluster = cluster_with_files([seal_film_command(1, 1)]);
+    cluster.apply_ok("secrecy", removals::restrict(1, SuspectedSecret));
+    let second = RecordSeq(cluster.records.len() as u64);
+    cluster.apply_ok("legal", removals::restrict(1, SuspectedSecret));
+    cluster.apply_ok("legal", lift(1, None, Some(second)));
+    assert!(!is_readable(&cluster, 1));
+    crate::refill::review_protections_again(&mut cluster);
+    assert_eq!(kinds(&cluster, 1), [SuspectedSecret], "the first stands, and only once");
+}
+
+/// Secrecy and then legal restricted item 1 in the same words, and legal lifted its own.
+#[test]
+fn the_upgrade_restores_the_first_of_two_restrictions_with_the_same_reason() {
+    assert_eq!(kinds(&Cluster::upgraded("rules-6/same-reason-twice"), 1), [SuspectedSecret]);
 }
 
 #[test]

@@ -11,17 +11,17 @@ use strongroom_profile::{derived::Method, inbox::Kind};
 use strongroom_types::{MediaType, Reason, UnixMillis};
 
 use super::{
-    apply_all_as_station, cluster_at_rules_version_6, cluster_with_files, is_held, is_readable, mark_as_companion,
-    may_be_disposed_of, members, remove,
+    apply_all_as_station, cluster_with_files, is_held, is_readable, mark_as_companion, may_be_disposed_of, members,
+    remove,
     restrictions::{kinds, lift, restrict_as_legal},
-    run_under_old_and_new_rules, seal_file_command, seal_film_command, upgrade_from_6,
+    seal_file_command, seal_film_command,
 };
 use crate::{
     derived, disposals,
     fixture::{Cluster, DAY, START, item_id, parse_id},
     holds::{hold_on_items, hold_on_query, release},
     inboxes::people_with_entry_kind,
-    removals, stations,
+    refill, removals, stations,
 };
 
 /// A file of which its sender says only the name.
@@ -64,13 +64,11 @@ fn what_a_sender_says_prevents_no_tie() {
         ("a clock that was never set", seal_named_file_command(2, "F1.gps", recorded_time_setter(UnixMillis(0)))),
     ] {
         for files in [[seal_film_command(1, 1), companion.clone()], [companion, seal_film_command(1, 1)]] {
-            let found = run_under_old_and_new_rules(&cluster_with_files([photo.clone()]), |cluster| {
-                apply_all_as_station(cluster, files.clone());
-                let found = restrict_hold_and_check_inherited(cluster);
-                assert!(is_readable(cluster, 3), "{how}: the photo is a recording of its own");
-                found
-            });
-            assert_eq!(found, [[false; 2], [true; 2]], "{how}");
+            let mut cluster = cluster_with_files([photo.clone()]);
+            apply_all_as_station(&mut cluster, files);
+            let found = restrict_hold_and_check_inherited(&mut cluster);
+            assert!(is_readable(&cluster, 3), "{how}: the photo is a recording of its own");
+            assert_eq!(found, [true; 2], "{how}");
         }
     }
 }
@@ -93,33 +91,29 @@ fn what_is_learnt_later_ties_as_it_would_have_at_the_seal() {
             stations::number_device_command("D1", &["SN4711"]),
         ),
     ] {
-        let found = run_under_old_and_new_rules(&Cluster::new(), |cluster| {
-            apply_all_as_station(cluster, [seal_film_command(1, 1), first.clone()]);
-            assert_eq!(restrict_hold_and_check_inherited(cluster), [false; 2]);
-            cluster.apply_ok(who, learnt.clone());
-            [!kinds(cluster, 2).is_empty(), is_held(cluster, 2)]
-        });
-        assert_eq!(found, [[false; 2], [true; 2]], "{learnt:?}");
+        let mut cluster = Cluster::new();
+        apply_all_as_station(&mut cluster, [seal_film_command(1, 1), first]);
+        assert_eq!(restrict_hold_and_check_inherited(&mut cluster), [false; 2]);
+        cluster.apply_ok(who, learnt.clone());
+        assert_eq!([!kinds(&cluster, 2).is_empty(), is_held(&cluster, 2)], [true; 2], "{learnt:?}");
     }
 }
 
 #[test]
 fn a_removed_secret_closes_its_preview_when_its_cameras_number_is_registered() {
-    let is_open = run_under_old_and_new_rules(&Cluster::new(), |cluster| {
-        apply_all_as_station(
-            cluster,
-            [
-                seal_named_file_command(1, "F1.MP4", device_number_setter("SN4711")),
-                seal_named_file_command(2, "F1.LRV", |about| mark_as_companion(about, None)),
-            ],
-        );
-        restrict_as_legal(cluster, 1, SuspectedSecret, "疑似");
-        remove(cluster, &[1]);
-        cluster.store_ledger();
-        cluster.apply_ok("custodian", stations::number_device_command("D1", &["SN4711"]));
-        is_readable(cluster, 2)
-    });
-    assert_eq!(is_open, [true, false]);
+    let mut cluster = Cluster::new();
+    apply_all_as_station(
+        &mut cluster,
+        [
+            seal_named_file_command(1, "F1.MP4", device_number_setter("SN4711")),
+            seal_named_file_command(2, "F1.LRV", |about| mark_as_companion(about, None)),
+        ],
+    );
+    restrict_as_legal(&mut cluster, 1, SuspectedSecret, "疑似");
+    remove(&mut cluster, &[1]);
+    cluster.store_ledger();
+    cluster.apply_ok("custodian", stations::number_device_command("D1", &["SN4711"]));
+    assert!(!is_readable(&cluster, 2));
 }
 
 #[test]
@@ -156,24 +150,24 @@ fn an_office_releases_only_a_companion_that_is_tied_in_doubt() {
 #[test]
 fn a_cameras_seal_restricts_what_came_under_its_number_meanwhile() {
     let restore = || RestoreDevice { device: parse_id("D1"), note: "已审查".to_owned() }.into();
-    let is_suspected = run_under_old_and_new_rules(&Cluster::new(), |cluster| {
-        apply_all_as_station(cluster, [seal_named_file_command(1, "F1.MP4", device_number_setter("SN4711"))]);
-        cluster.apply_ok("station", removals::seal_device_in_envelope_command("MF-1", None));
-        apply_all_as_station(cluster, [seal_named_file_command(2, "F2.MP4", device_number_setter("SN4711"))]);
-        cluster.apply_ok("secrecy", restore());
-        apply_all_as_station(cluster, [seal_named_file_command(3, "F3.MP4", device_number_setter("SN4711"))]);
-        cluster.apply_ok("custodian", stations::number_device_command("D1", &["SN4711"]));
-        let found = [1, 2, 3].map(|it| !kinds(cluster, it).is_empty());
+    let mut cluster = Cluster::new();
+    apply_all_as_station(&mut cluster, [seal_named_file_command(1, "F1.MP4", device_number_setter("SN4711"))]);
+    cluster.apply_ok("station", removals::seal_device_in_envelope_command("MF-1", None));
+    apply_all_as_station(&mut cluster, [seal_named_file_command(2, "F2.MP4", device_number_setter("SN4711"))]);
+    cluster.apply_ok("secrecy", restore());
+    apply_all_as_station(&mut cluster, [seal_named_file_command(3, "F3.MP4", device_number_setter("SN4711"))]);
+    cluster.apply_ok("custodian", stations::number_device_command("D1", &["SN4711"]));
+    assert_eq!([1, 2, 3].map(|it| !kinds(&cluster, it).is_empty()), [false, true, false]);
+    refill::review_protections_again(&mut cluster);
 
-        upgrade_from_6(cluster);
-        assert_eq!([1, 2, 3].map(|it| kinds(cluster, it).len()), [0, 1, 0]);
+    // Earlier rules took the same steps.
+    for mut cluster in [cluster, Cluster::upgraded("rules-6/number-of-sealed-camera")] {
+        assert_eq!([1, 2, 3].map(|it| kinds(&cluster, it).len()), [0, 1, 0]);
         cluster.apply_ok("secrecy", lift(2, None, None));
-        release_from_quarantine(cluster, 2);
-        upgrade_from_6(cluster);
-        assert!(is_readable(cluster, 2), "a suspicion that was cleared stays cleared");
-        found
-    });
-    assert_eq!(is_suspected, [[false; 3], [false, true, false]]);
+        release_from_quarantine(&mut cluster, 2);
+        refill::review_protections_again(&mut cluster);
+        assert!(is_readable(&cluster, 2), "a suspicion that was cleared stays cleared");
+    }
 }
 
 #[test]
@@ -185,54 +179,47 @@ fn a_short_log_that_was_removed_is_turned_away_and_an_equal_one_of_another_film_
             mark_as_companion(about, None);
         })
     };
-    let turned_away = run_under_old_and_new_rules(&Cluster::new(), |cluster| {
-        apply_all_as_station(cluster, [seal_film_command(1, 1), short_log(2, "F1.log", 0)]);
-        restrict_as_legal(cluster, 1, SuspectedSecret, "疑似");
-        remove(cluster, &[1, 2]);
-        [short_log(3, "F1.log", 0), short_log(4, "F4.log", 0), short_log(5, "F1.log", 60_000)]
-            .map(|log| matches!(cluster.apply_ok("station", log), Answer::TurnedAway(_)))
-    });
-    assert_eq!(turned_away, [[false; 3], [true, false, false]]);
+    let mut cluster = Cluster::new();
+    apply_all_as_station(&mut cluster, [seal_film_command(1, 1), short_log(2, "F1.log", 0)]);
+    restrict_as_legal(&mut cluster, 1, SuspectedSecret, "疑似");
+    remove(&mut cluster, &[1, 2]);
+    let turned_away = [short_log(3, "F1.log", 0), short_log(4, "F4.log", 0), short_log(5, "F1.log", 60_000)]
+        .map(|log| matches!(cluster.apply_ok("station", log), Answer::TurnedAway(_)));
+    assert_eq!(turned_away, [true, false, false]);
 }
 
 #[test]
 fn a_number_in_any_case_and_width_is_that_of_its_sealed_camera() {
     for said in ["ｓｎ４７１１", "USB-sn4711", "ｕｓｂ－ＳＮ４７１１"] {
-        let found = run_under_old_and_new_rules(&Cluster::new(), |cluster| {
-            cluster.apply_ok("custodian", stations::number_device_command("D1", &["SN4711"]));
-            cluster.apply_ok("station", removals::seal_device_in_envelope_command("MF-1", None));
-            apply_all_as_station(cluster, [seal_named_file_command(1, "F1.MP4", device_number_setter(said))]);
-            [cluster.item_row(1).description.device.as_str() == "D1", kinds(cluster, 1) == [SuspectedSecret]]
-        });
-        assert_eq!(found, [[false; 2], [true; 2]], "{said}");
+        let mut cluster = Cluster::new();
+        cluster.apply_ok("custodian", stations::number_device_command("D1", &["SN4711"]));
+        cluster.apply_ok("station", removals::seal_device_in_envelope_command("MF-1", None));
+        apply_all_as_station(&mut cluster, [seal_named_file_command(1, "F1.MP4", device_number_setter(said))]);
+        assert_eq!(cluster.item_row(1).description.device.as_str(), "D1", "{said}");
+        assert_eq!(kinds(&cluster, 1), [SuspectedSecret], "{said}");
     }
 }
 
 #[test]
 fn a_file_that_is_named_for_a_sealed_camera_is_restricted_under_any_other() {
-    let found = run_under_old_and_new_rules(&Cluster::new(), |cluster| {
-        cluster.apply_ok("custodian", stations::number_device_command("D1", &["A1003"]));
-        cluster.apply_ok("station", removals::seal_device_in_envelope_command("MF-1", None));
-        let files = [(1, "A1003_0001.MP4"), (2, "A1004_0001.MP4")];
-        apply_all_as_station(
-            cluster,
-            files.map(|(number, name)| seal_named_file_command(number, name, device_number_setter("W1"))),
-        );
-        [1, 2].map(|number| kinds(cluster, number) == [SuspectedSecret])
-    });
-    assert_eq!(found, [[false; 2], [true, false]]);
+    let mut cluster = Cluster::new();
+    cluster.apply_ok("custodian", stations::number_device_command("D1", &["A1003"]));
+    cluster.apply_ok("station", removals::seal_device_in_envelope_command("MF-1", None));
+    let files = [(1, "A1003_0001.MP4"), (2, "A1004_0001.MP4")];
+    apply_all_as_station(
+        &mut cluster,
+        files.map(|(number, name)| seal_named_file_command(number, name, device_number_setter("W1"))),
+    );
+    assert_eq!([1, 2].map(|number| kinds(&cluster, number) == [SuspectedSecret]), [true, false]);
 }
 
+/// The camera with the number SN4711 is sealed, and item 1 came under `ｓｎ４７１１` or `USB-sn4711`.
 #[test]
 fn the_upgrade_restricts_what_a_sealed_camera_sent_under_another_spelling() {
-    for said in ["ｓｎ４７１１", "USB-sn4711"] {
-        let mut cluster = cluster_at_rules_version_6();
-        cluster.apply_ok("custodian", stations::number_device_command("D1", &["SN4711"]));
-        cluster.apply_ok("station", removals::seal_device_in_envelope_command("MF-1", None));
-        apply_all_as_station(&mut cluster, [seal_named_file_command(1, "F1.MP4", device_number_setter(said))]);
-        upgrade_from_6(&mut cluster);
+    for name in ["rules-6/full-width-number", "rules-6/usb-number"] {
+        let mut cluster = Cluster::upgraded(name);
         cluster.pass_time_and_tick(1000);
-        assert_eq!(kinds(&cluster, 1), [SuspectedSecret], "{said}");
+        assert_eq!(kinds(&cluster, 1), [SuspectedSecret], "{name}");
     }
 }
 
@@ -247,78 +234,60 @@ fn a_number_that_itself_begins_with_usb_is_found_before_and_after_it_is_register
 
 #[test]
 fn a_sealed_camera_that_is_reported_lost_stays_sealed() {
-    let found = run_under_old_and_new_rules(&Cluster::new(), |cluster| {
-        cluster.apply_ok("station", removals::seal_device_in_envelope_command("MF-1", None));
-        let lost = ReportLoss { device: parse_id("D1"), noticed_at: cluster.wall, circumstances: "遗失".to_owned() };
-        cluster.apply_ok("custodian", lost.into());
-        apply_all_as_station(cluster, [seal_film_command(1, 1)]);
-        let place = device::read_custody_row(&cluster.rows, &parse_id("D1")).expect("reads").place;
-        assert!(
-            device::history::is_under_seal(&cluster.rows, &parse_id("D1"), &place).expect("reads"),
-            "for the roster"
-        );
-        let is_untold = people_with_entry_kind(cluster, Kind::OpenSealedDevice) != "secrecy";
-        let cleared = cluster.apply_as("station", stations::clear("D1", &[1]));
-        let restored =
-            cluster.apply_as("custodian", RestoreDevice { device: parse_id("D1"), note: "找回".to_owned() }.into());
-        [is_readable(cluster, 1), is_untold, cleared.is_ok(), restored.is_ok()]
-    });
-    assert_eq!(found, [[true; 4], [false; 4]]);
+    let mut cluster = Cluster::new();
+    cluster.apply_ok("station", removals::seal_device_in_envelope_command("MF-1", None));
+    let lost = ReportLoss { device: parse_id("D1"), noticed_at: cluster.wall, circumstances: "遗失".to_owned() };
+    cluster.apply_ok("custodian", lost.into());
+    apply_all_as_station(&mut cluster, [seal_film_command(1, 1)]);
+    let place = device::read_custody_row(&cluster.rows, &parse_id("D1")).expect("reads").place;
+    assert!(device::history::is_under_seal(&cluster.rows, &parse_id("D1"), &place).expect("reads"), "for the roster");
+    let is_untold = people_with_entry_kind(&cluster, Kind::OpenSealedDevice) != "secrecy";
+    let cleared = cluster.apply_as("station", stations::clear("D1", &[1]));
+    let restored =
+        cluster.apply_as("custodian", RestoreDevice { device: parse_id("D1"), note: "找回".to_owned() }.into());
+    assert_eq!([is_readable(&cluster, 1), is_untold, cleared.is_ok(), restored.is_ok()], [false; 4]);
 }
 
 #[test]
 fn a_hold_that_matched_a_removed_film_keeps_its_masked_copy_until_it_is_released() {
-    let is_kept = run_under_old_and_new_rules(&derived::cluster_with_derived_items(), |cluster| {
-        let label = strongroom_custody::command::LabelItem {
-            item: item_id(3),
-            name: "party".to_owned(),
-            value: "鑫禾".to_owned(),
+    let mut cluster = derived::cluster_with_derived_items();
+    let label =
+        strongroom_custody::command::LabelItem {
+            item: item_id(3), name: "party".to_owned(), value: "鑫禾".to_owned()
         };
-        cluster.apply_ok("legal", label.into());
-        cluster.apply_ok("legal", hold_on_query("H", HoldQuery { text: "鑫禾".to_owned(), ..HoldQuery::default() }));
-        let record = restrict_as_legal(cluster, 3, SuspectedSecret, "疑似");
-        cluster.apply_ok("secrecy", lift(8, None, Some(record)));
-        cluster.apply_ok("legal", removals::propose(&[3, 7]));
-        cluster.apply_ok("secrecy", removals::approve());
-        cluster.apply_ok("head", removals::approve());
-        for step in [
-            removals::begin_session_command(9),
-            removals::end_session_command(9, true),
-            removals::seed_signed_filing_command(cluster, 7),
-            removals::execute(),
-        ] {
-            cluster.apply_ok("archivist", step);
-        }
-        cluster.pass_months(100);
-        let was_kept = !may_be_disposed_of(cluster, 8);
+    cluster.apply_ok("legal", label.into());
+    cluster.apply_ok("legal", hold_on_query("H", HoldQuery { text: "鑫禾".to_owned(), ..HoldQuery::default() }));
+    let record = restrict_as_legal(&mut cluster, 3, SuspectedSecret, "疑似");
+    cluster.apply_ok("secrecy", lift(8, None, Some(record)));
+    cluster.apply_ok("legal", removals::propose(&[3, 7]));
+    cluster.apply_ok("secrecy", removals::approve());
+    cluster.apply_ok("head", removals::approve());
+    for step in [
+        removals::begin_session_command(9),
+        removals::end_session_command(9, true),
+        removals::seed_signed_filing_command(&cluster, 7),
+        removals::execute(),
+    ] {
+        cluster.apply_ok("archivist", step);
+    }
+    cluster.pass_months(100);
+    assert!(!may_be_disposed_of(&cluster, 8));
+    refill::review_protections_again(&mut cluster);
 
-        upgrade_from_6(cluster);
-        assert!(is_held(cluster, 8), "the upgrade gives it back");
+    // Earlier rules took the same steps.
+    for mut cluster in [cluster, Cluster::upgraded("rules-6/hold-on-removed-film")] {
+        assert!(is_held(&cluster, 8));
         cluster.apply_ok("legal", release("H"));
         cluster.apply_ok("head", release("H"));
-        assert!(may_be_disposed_of(cluster, 8));
-        was_kept
-    });
-    assert_eq!(is_kept, [false, true]);
+        assert!(may_be_disposed_of(&cluster, 8));
+    }
 }
 
+/// Items 2 and 4 have only their names in common with the films 1 and 3. Film 1 is restricted and held, item 4 is held,
+/// and all have expired.
 #[test]
 fn the_upgrade_ties_what_is_stored_and_disposes_of_nothing_before() {
-    let mut cluster = cluster_at_rules_version_6();
-    apply_all_as_station(
-        &mut cluster,
-        [
-            seal_film_command(1, 1),
-            seal_named_file_command(2, "F1.LRV", |_| {}),
-            seal_film_command(3, 3),
-            seal_named_file_command(4, "F3.gps", |_| {}),
-        ],
-    );
-    assert_eq!(restrict_hold_and_check_inherited(&mut cluster), [false; 2]);
-    cluster.apply_ok("legal", hold_on_items("H", &[4]));
-    cluster.pass_time_and_tick(200 * DAY);
-    assert!(may_be_disposed_of(&cluster, 3));
-    upgrade_from_6(&mut cluster);
+    let mut cluster = Cluster::upgraded("rules-6/untied-companions");
     assert!(!is_readable(&cluster, 2) && is_held(&cluster, 2));
     cluster.assert_refused("archivist", disposals::propose_disposal_command(&[3]), Reason::HoldActive);
 }

@@ -1,16 +1,12 @@
-//! The upgrade from rules version 5 only adds protection.
+//! The upgrade from the rows of rules 4 and 5 only adds protection.
 
 use strongroom_custody::{
     Answer, Fact,
-    base::{
-        rules::{Rules, VERSION},
-        step::Stop,
-    },
-    command::ReleaseQuarantine,
+    base::step::Stop,
     indexes::{self, FillIndex},
-    item::{Description, ITEMS, query::HoldQuery},
+    item::{Description, ITEMS},
     keeping::{
-        self, RestrictItem,
+        self,
         RestrictionKind::{NonDuty, PersonalInformation, SuspectedSecret},
     },
     request::{
@@ -19,33 +15,29 @@ use strongroom_custody::{
     },
     search::Query,
 };
-use strongroom_profile::{acts::RequestAct, derived::Method, inbox::Kind};
-use strongroom_types::{ItemId, Reason};
+use strongroom_profile::inbox::Kind;
+use strongroom_types::{ItemId, Reason, RequestId};
 
 use super::{
-    apply_all_as_station, dispose,
-    holds::{attach_items_to_activity, hold_on_whole_activity},
-    is_held, is_readable,
+    apply_all_as_station, dispose, is_held, is_readable,
     restrictions::{kinds, lift, restrict_as_legal},
     seal_companion_command, seal_film_command,
 };
 use crate::{
     activities, derived, disposals,
-    fixture::{Cluster, DAY, fields, item_id, parse_id, submit_command},
-    holds::{hold_on_items, hold_on_query},
+    fixture::{Cluster, DAY, item_id, parse_id},
     inboxes::people_with_entry_kind,
     refill, removals, searches,
 };
 
-fn downgrade_to_version_5(mut cluster: Cluster) -> Cluster {
-    VERSION.write(&mut cluster.rows, &(), &5);
-    indexes::all_indexes().filter(|index| index.since.0 > 5).for_each(|index| refill::clear(&mut cluster.rows, index));
+/// After the first tick, before which nothing can be disposed of.
+fn upgraded(name: &str) -> Cluster {
+    let mut cluster = Cluster::stored(name);
+    tick_after_upgrade(&mut cluster);
     cluster
 }
 
-fn upgrade(cluster: &mut Cluster) {
-    VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
-    cluster.store_ledger();
+fn tick_after_upgrade(cluster: &mut Cluster) {
     cluster.assert_refused("archivist", disposals::propose_disposal_command(&[1]), Reason::Overloaded);
     cluster.pass_time_and_tick(1000);
 }
@@ -62,16 +54,12 @@ fn a_log_that_comes_back_is_not_late_and_gets_no_new_term_whenever_its_film_went
             super::mark_as_companion(about, None);
         })
     };
-    for (version, is_log_first) in [(5, true), (5, false), (Rules::NEWEST.0, true), (Rules::NEWEST.0, false)] {
-        let mut cluster = if version == 5 {
-            downgrade_to_version_5(activities::cluster_with_activity())
-        } else {
-            activities::cluster_with_activity()
-        };
-        apply_all_as_station(&mut cluster, [film(1), log(2, "F1.GPS")]);
-        dispose(&mut cluster, &[1, 2]);
-        VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
-        cluster.store_ledger();
+    let mut today = activities::cluster_with_activity();
+    apply_all_as_station(&mut today, [film(1), log(2, "F1.GPS")]);
+    dispose(&mut today, &[1, 2]);
+    today.store_ledger();
+    for (is_stored, is_log_first) in [(true, true), (true, false), (false, true), (false, false)] {
+        let mut cluster = if is_stored { Cluster::stored("rules-5/disposed-film-with-log") } else { today.clone() };
         cluster.pass_time_and_tick(1000);
         let again = if is_log_first { [log(4, "F1.GPS"), film(3)] } else { [film(3), log(4, "F1.GPS")] };
         apply_all_as_station(&mut cluster, again);
@@ -80,10 +68,10 @@ fn a_log_that_comes_back_is_not_late_and_gets_no_new_term_whenever_its_film_went
             ["DISPOSED_BEFORE", "LATE_INGEST"]
                 .map(|name| listed.as_ref().expect("listed").findings.iter().any(|it| it == name))
         };
-        assert_eq!(findings(&cluster, 4), [true, false], "{version} {is_log_first}");
+        assert_eq!(findings(&cluster, 4), [true, false], "{is_stored} {is_log_first}");
         assert!(
             super::members(&cluster, 3).contains(&4) && super::may_be_disposed_of(&cluster, 3),
-            "{version} {is_log_first}"
+            "{is_stored} {is_log_first}"
         );
 
         // The same short log beside another film has never been here.
@@ -102,39 +90,19 @@ fn a_new_cluster_has_no_index_to_fill() {
     );
 }
 
+/// One hold names item 6 with its whole activity, which items 6 and 7 joined later. One names item 1 without its
+/// activity, which item 2 is in. One asks for U3's place `north`, and that of item 5 is `north gate`.
 #[test]
 fn holds_of_earlier_rules_widen_but_not_one_that_left_its_visit_out() {
-    let mut cluster = downgrade_to_version_5(Cluster::with_items());
-    apply_all_as_station(&mut cluster, [seal_film_command(6, 6), seal_film_command(7, 7)]);
-    cluster.apply_ok("legal", hold_on_whole_activity("H-1", 6));
-    cluster.apply_ok("legal", hold_on_items("H-2", &[1]));
-    let (unit, labels) = (Some(crate::fixture::parse_id("U3")), fields(&[("place", "north")]));
-    cluster.apply_ok("legal", hold_on_query("H-3", HoldQuery { unit, labels, ..HoldQuery::default() }));
-    cluster.apply_ok("recorder", activities::open_activity_command("A-1", "U1"));
-    attach_items_to_activity(&mut cluster, &[6, 7]);
-    assert_eq!([7, 5, 2].map(|it| is_held(&cluster, it)), [false; 3]);
-    upgrade(&mut cluster);
+    let cluster = upgraded("rules-5/holds");
     assert_eq!([7, 5, 2].map(|it| is_held(&cluster, it)), [true, true, false]);
 }
 
+/// Item 1 was a suspected secret, and items 2 and 3 were not of duty. Items 1 and 2 were then restricted as personal,
+/// and legal lifted what items 2 and 3 had. Item 4 has the bytes of item 2.
 #[test]
 fn a_restriction_that_was_overwritten_is_restored_and_put_before_its_office() {
-    let mut cluster = downgrade_to_version_5(Cluster::new());
-    apply_all_as_station(
-        &mut cluster,
-        [seal_film_command(1, 1), seal_film_command(2, 2), seal_film_command(3, 3), seal_film_command(4, 2)],
-    );
-    let unrestrict = |number| RestrictItem { item: item_id(number), kind: None, reason: "已核实".to_owned() }.into();
-    for (number, kind) in
-        [(1, SuspectedSecret), (1, PersonalInformation), (2, NonDuty), (2, PersonalInformation), (3, NonDuty)]
-    {
-        restrict_as_legal(&mut cluster, number, kind, "申请");
-    }
-    cluster.assert_refused("secrecy", unrestrict(2), Reason::RoleNotAllowed);
-    cluster.apply_ok("legal", unrestrict(2));
-    cluster.apply_ok("legal", unrestrict(3));
-    assert_eq!((kinds(&cluster, 1), is_readable(&cluster, 2)), (vec![PersonalInformation], true));
-    upgrade(&mut cluster);
+    let mut cluster = upgraded("rules-5/overwritten-restrictions");
     assert_eq!(
         [1, 2, 3].map(|it| kinds(&cluster, it)),
         [vec![SuspectedSecret, PersonalInformation], vec![NonDuty], vec![]]
@@ -154,102 +122,52 @@ fn a_restriction_that_was_overwritten_is_restored_and_put_before_its_office() {
     assert_eq!(is_told(&cluster), [true, false]);
 }
 
+/// Three items were restricted and then disposed of: film 1's log as not of duty, a still of film 3 as a suspected
+/// secret, and film 2 as not of duty and then as personal.
 #[test]
 fn the_restriction_of_a_part_that_went_under_earlier_rules_reaches_its_film() {
-    let mut cluster = downgrade_to_version_5(derived::cluster_with_derived_items());
-    apply_all_as_station(&mut cluster, [seal_companion_command(9, 9, 1)]);
-    cluster.apply_ok("recorder", derived::derived_item_seal(10, Method::Still).into());
-    for (number, kind) in [(9, NonDuty), (10, SuspectedSecret), (2, NonDuty), (2, PersonalInformation)] {
-        restrict_as_legal(&mut cluster, number, kind, "申请");
-    }
-    cluster.pass_months(100);
-    dispose(&mut cluster, &[9, 10, 2]);
-    assert!(is_readable(&cluster, 1) && is_readable(&cluster, 3));
-    upgrade(&mut cluster);
+    let mut cluster = upgraded("rules-5/disposed-restricted-parts");
     assert_eq!([1, 3].map(|it| kinds(&cluster, it)), [[NonDuty], [SuspectedSecret]]);
     assert!(people_with_entry_kind(&cluster, Kind::DecideRestriction).contains("secrecy"));
     apply_all_as_station(&mut cluster, [seal_film_command(11, 2)]);
     assert_eq!(kinds(&cluster, 11), [NonDuty, PersonalInformation]);
 }
 
+/// Film 1 was removed with its log, item 2. Item 3 is another film.
 #[test]
 fn the_words_of_a_log_that_was_removed_with_its_film_stay_hidden() {
-    let mut cluster = downgrade_to_version_5(Cluster::new());
-    apply_all_as_station(
-        &mut cluster,
-        [seal_film_command(1, 1), seal_companion_command(2, 2, 1), seal_film_command(3, 3)],
-    );
-    restrict_as_legal(&mut cluster, 1, SuspectedSecret, "疑似");
-    super::remove(&mut cluster, &[1, 2]);
+    let mut cluster = Cluster::stored("rules-5/removed-film-with-log");
     let hidden = |it: &Cluster| {
         [2, 3, 4].map(|of| keeping::protection_in_effect(&it.rows, item_id(of)).expect("reads").is_text_hidden())
     };
     assert_eq!(hidden(&cluster), [true, false, false]);
-    upgrade(&mut cluster);
+    tick_after_upgrade(&mut cluster);
     assert_eq!(hidden(&cluster), [true, false, false]);
 }
 
+/// Twenty holds name 25 items each. The last names item 26 with its whole activity, which item 27 joined later.
 #[test]
 fn nothing_is_erased_before_the_last_page_of_decisions_is_read() {
-    let mut cluster = downgrade_to_version_5(Cluster::new());
-    apply_all_as_station(&mut cluster, (1..=27).map(|number| seal_film_command(number, number)));
-    for hold in 0..20 {
-        cluster.apply_ok("legal", hold_on_items(&format!("H-{hold}"), &Vec::from_iter(1..=25)));
-    }
-    cluster.apply_ok("legal", hold_on_whole_activity("last", 26));
-    cluster.apply_ok("recorder", activities::open_activity_command("A-1", "U1"));
-    attach_items_to_activity(&mut cluster, &[26, 27]);
-    cluster.pass_time_and_tick(200 * DAY);
-    upgrade(&mut cluster);
+    let mut cluster = upgraded("rules-5/many-holds");
     cluster.assert_refused("archivist", disposals::propose_disposal_command(&[27]), Reason::Overloaded);
     cluster.pass_time_and_tick(1000);
     cluster.assert_refused("archivist", disposals::propose_disposal_command(&[27]), Reason::HoldActive);
 }
 
+/// Film 1 is a trade secret. Item 2 has only its name, and items 3 and 4 are its logs. Item 3 was then classed as open,
+/// and so was a film with the bytes of item 4. Film 6 was classed as open after its log had become a state secret.
 #[test]
 fn a_log_that_came_alone_is_tied_and_only_a_class_that_was_lowered_stays_low() {
-    use super::restrictions::{class, classify};
+    use super::restrictions::class;
     use keeping::Class::{Open, StateSecret, TradeSecret};
-    let mut cluster = downgrade_to_version_5(Cluster::new());
-    apply_all_as_station(
-        &mut cluster,
-        [
-            seal_film_command(1, 1),
-            super::name_only_companion_command(2, 1),
-            seal_companion_command(3, 3, 1),
-            seal_companion_command(4, 4, 1),
-            super::seal_file_command(5, 4, 4096, |_| {}),
-            seal_film_command(6, 6),
-            seal_companion_command(7, 7, 6),
-        ],
-    );
-    for (number, set) in [(1, TradeSecret), (3, Open), (5, Open), (7, StateSecret), (6, Open)] {
-        cluster.apply_ok("legal", classify(number, set));
-    }
-    assert_eq!([2, 3, 4, 6].map(|it| class(&cluster, it)), [Open, Open, TradeSecret, Open]);
-    upgrade(&mut cluster);
+    let cluster = upgraded("rules-5/classes-of-logs");
     assert_eq!([2, 3, 4, 6].map(|it| class(&cluster, it)), [TradeSecret, Open, TradeSecret, StateSecret]);
 }
 
+/// Item 1 has a trigger for its whole activity, and joined a second one with item 6, which has expired.
 #[test]
 fn a_trigger_of_earlier_rules_reaches_the_second_visit_of_its_film() {
-    let mut cluster = downgrade_to_version_5(Cluster::with_items());
-    apply_all_as_station(&mut cluster, [seal_film_command(6, 6)]);
-    cluster.apply_ok(
-        "legal",
-        keeping::TriggerItem {
-            item: item_id(1),
-            code: "t1".to_owned(),
-            basis: "投诉".to_owned(),
-            whole_activity: true,
-        }
-        .into(),
-    );
-    cluster.apply_ok("recorder", activities::open_activity_command("A-1", "U1"));
-    attach_items_to_activity(&mut cluster, &[1, 6]);
-    cluster.pass_time_and_tick(200 * DAY);
-    assert!(super::may_be_disposed_of(&cluster, 6));
-    upgrade(&mut cluster);
+    let cluster = upgraded("rules-5/trigger");
     assert!(!super::may_be_disposed_of(&cluster, 6));
 }
 
@@ -270,22 +188,16 @@ fn a_companion_without_a_film_stays_until_all_films_are_filed_by_name() {
     assert!(super::may_be_disposed_of(&cluster, 3));
 }
 
+/// Each of the films 1, 3, 5 and 7 is followed by a preview that has only its name. Film 1 is a suspected secret.
 #[test]
 fn a_restriction_does_not_wait_until_all_films_are_filed_by_name() {
-    let mut cluster = downgrade_to_version_5(Cluster::new());
-    apply_all_as_station(
-        &mut cluster,
-        [1, 3, 5, 7]
-            .into_iter()
-            .flat_map(|it| [seal_film_command(it, it), super::name_only_companion_command(it + 1, it)]),
-    );
+    let mut cluster = Cluster::stored("rules-5/films-with-namesakes");
     // Filing goes by id, so its first page has none of the above.
     let mut filler = cluster.item_row(7);
     filler.description.device = crate::fixture::parse_id("desk");
     let fillers = (1..=1000_u128).map(|number| ItemId::new(number.to_be_bytes()));
     fillers.clone().for_each(|id| ITEMS.write(&mut cluster.rows, &id, &filler));
-    restrict_as_legal(&mut cluster, 1, SuspectedSecret, "疑似");
-    upgrade(&mut cluster);
+    tick_after_upgrade(&mut cluster);
     fillers.for_each(|id| ITEMS.remove(&mut cluster.rows, &id));
     restrict_as_legal(&mut cluster, 3, NonDuty, "申请");
     restrict_as_legal(&mut cluster, 6, SuspectedSecret, "疑似");
@@ -295,38 +207,12 @@ fn a_restriction_does_not_wait_until_all_films_are_filed_by_name() {
     assert_eq!(super::members(&cluster, 7), [7, 8]);
 }
 
+/// Films 1 and 6 are suspected secrets. Preview 2 has only the name of the first, and preview 7 that of the second, under
+/// another spelling of its camera. Item 4 names its film 3. Preview 5 has no film, and its copy is granted.
 #[test]
 fn nobody_reads_a_companion_that_an_earlier_restriction_may_not_have_reached() {
-    let mut cluster = downgrade_to_version_5(Cluster::new());
-    let under = |number, device: &str, name: &str| {
-        super::seal_file_command(number, number, 100, |about| {
-            (about.device, about.file_name) = (crate::fixture::parse_id(device), name.to_owned());
-            if name.ends_with("LRV") {
-                super::mark_as_companion(about, None);
-            }
-        })
-    };
-    apply_all_as_station(
-        &mut cluster,
-        [
-            seal_film_command(1, 1),
-            super::name_only_companion_command(2, 1),
-            seal_film_command(3, 3),
-            seal_companion_command(4, 4, 3),
-            super::name_only_companion_command(5, 9),
-        ],
-    );
-    apply_all_as_station(&mut cluster, [under(6, "A12345B", "F6.MP4"), under(7, "a12345B", "F6.LRV")]);
-    for (number, who) in [(6, "unit-head"), (6, "custodian"), (7, "unit-head"), (7, "custodian")] {
-        cluster.apply_ok(who, ReleaseQuarantine { item: item_id(number), reason: "借用".to_owned() }.into());
-    }
-    restrict_as_legal(&mut cluster, 1, SuspectedSecret, "疑似");
-    restrict_as_legal(&mut cluster, 6, SuspectedSecret, "疑似");
-    let request = cluster.submit_request(
-        "legal",
-        submit_command(RequestAct::Copy, &[5], &[("reason", "诉讼"), ("produced-by", "王五")]),
-    );
-    cluster.approve("approver", request);
+    let mut cluster = Cluster::stored("rules-5/companions-of-restricted-films");
+    let request = RequestId(1);
     let awaits = |cluster: &Cluster, number| match reading::check_readable(
         &cluster.rows,
         ReadingRight::Standing,
@@ -336,7 +222,6 @@ fn nobody_reads_a_companion_that_an_earlier_restriction_may_not_have_reached() {
         Ok(()) | Err(Stop::Rows(_)) => false,
     };
 
-    VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
     assert_eq!([2, 3, 4, 5, 7].map(|it| awaits(&cluster, it)), [true, false, false, true, true]);
     cluster.assert_refused("archivist", derived::copy_out_command(1, request), Reason::WrongState);
     let row = request::read(&cluster.rows, request).expect("reads");
@@ -351,120 +236,34 @@ fn nobody_reads_a_companion_that_an_earlier_restriction_may_not_have_reached() {
     cluster.apply_ok("archivist", derived::copy_out_command(1, request));
 }
 
-#[test]
-fn under_earlier_rules_only_a_later_and_higher_class_of_its_film_counts_for_a_log() {
-    use super::restrictions::classify;
-    use keeping::Class::{Open, PersonalPrivacy, TradeSecret};
-    for (of_film, counts) in [(Open, 2), (PersonalPrivacy, 2), (TradeSecret, 1)] {
-        let mut cluster = downgrade_to_version_5(Cluster::new());
-        apply_all_as_station(&mut cluster, [seal_film_command(1, 1), seal_companion_command(2, 2, 1)]);
-        cluster.apply_ok("legal", classify(2, PersonalPrivacy));
-        cluster.apply_ok("legal", classify(1, of_film));
-        let set = keeping::read(&cluster.rows, item_id(counts)).expect("reads").class;
-        assert_eq!(keeping::protection_in_effect(&cluster.rows, item_id(2)).expect("reads").class, set);
-    }
-}
-
-#[test]
-fn under_earlier_rules_only_a_suspicion_is_copied_to_the_same_bytes() {
-    let mut cluster = downgrade_to_version_5(Cluster::new());
-    apply_all_as_station(&mut cluster, [seal_film_command(1, 1), seal_film_command(2, 1)]);
-    restrict_as_legal(&mut cluster, 2, NonDuty, "申请");
-    assert_eq!(kinds(&cluster, 1), []);
-    restrict_as_legal(&mut cluster, 1, SuspectedSecret, "疑似");
-    assert_eq!(kinds(&cluster, 2), [SuspectedSecret]);
-}
-
+/// Film 1 came under a number that D1 got later, and then a preview of its name came from D1.
 #[test]
 fn an_older_log_is_tied_under_the_camera_that_it_was_filed_under() {
-    let mut cluster = downgrade_to_version_5(Cluster::new());
-    apply_all_as_station(
-        &mut cluster,
-        [super::seal_file_command(1, 1, 1000, |about| about.device = crate::fixture::parse_id("A123456"))],
-    );
-    cluster.apply_ok("custodian", crate::stations::number_device_command("D1", &["A123456"]));
-    apply_all_as_station(&mut cluster, [super::name_only_companion_command(2, 1)]);
-    upgrade(&mut cluster);
+    let cluster = upgraded("rules-5/film-under-number");
     assert_eq!(super::members(&cluster, 1), [1, 2]);
 }
 
-#[test]
-fn under_earlier_rules_a_station_withholds_the_log_of_a_suspected_film() {
-    use crate::holders::{copy_order_at_holder, held_copy, report_copies_command};
-    let mut cluster = downgrade_to_version_5(Cluster::new());
-    apply_all_as_station(&mut cluster, [seal_film_command(1, 1), seal_companion_command(2, 2, 1)]);
-    cluster.apply_ok("station", report_copies_command(&[held_copy(2)], &[]));
-    restrict_as_legal(&mut cluster, 1, SuspectedSecret, "疑似");
-    assert!(copy_order_at_holder(&cluster, "station/1", 2).is_some());
-}
-
-#[test]
-fn under_earlier_rules_a_paper_names_the_first_of_the_films_that_keep_it_longest() {
-    use crate::interruptions::{cluster_with_recording_gap, interruption, record_interruption_command};
-    use strongroom_custody::retention::ReasonToKeep;
-    let (mut cluster, mut row) =
-        (downgrade_to_version_5(cluster_with_recording_gap()), interruption("device_fault", 20, 30));
-    (row.statement, row.reported_to) = (Some(item_id(9)), "队长".to_owned());
-    cluster.apply_ok("recorder", record_interruption_command(row));
-    apply_all_as_station(&mut cluster, [10, 11].map(|number| crate::fixture::small_original_seal(number, "U1").into()));
-    cluster.apply_ok("legal", hold_on_items("H", &[10, 11]));
-    assert!(
-        cluster
-            .reasons_to_keep(9)
-            .iter()
-            .any(|one| matches!(one.by, ReasonToKeep::Footage(film, _) if film == item_id(10)))
-    );
-}
-
+/// Film 1 was removed as a secret. Preview 2 has only its name, and preview 3 has another.
 #[test]
 fn the_restriction_of_a_film_that_went_under_earlier_rules_reaches_a_log_that_came_alone() {
-    let mut cluster = downgrade_to_version_5(Cluster::new());
-    apply_all_as_station(
-        &mut cluster,
-        [seal_film_command(1, 1), super::name_only_companion_command(2, 1), super::name_only_companion_command(3, 9)],
-    );
-    restrict_as_legal(&mut cluster, 1, SuspectedSecret, "疑似");
-    super::remove(&mut cluster, &[1]);
-    assert!(is_readable(&cluster, 2));
-    upgrade(&mut cluster);
+    let mut cluster = upgraded("rules-5/removed-film-with-namesake");
     apply_all_as_station(&mut cluster, [super::name_only_companion_command(4, 1)]);
     assert_eq!([2, 3, 4].map(|it| is_readable(&cluster, it)), [false, true, false]);
 }
 
+/// Film 1 came under `A123456`, and a preview of its name under `usb-a123456`.
 #[test]
 fn a_restriction_reaches_a_log_under_another_spelling_of_its_camera_at_once() {
-    let mut cluster = downgrade_to_version_5(Cluster::new());
-    let log = super::seal_file_command(2, 2, 100, |about| {
-        (about.device, about.file_name) = (crate::fixture::parse_id("usb-a123456"), "F1.LRV".to_owned());
-        super::mark_as_companion(about, None);
-    });
-    apply_all_as_station(
-        &mut cluster,
-        [super::seal_file_command(1, 1, 1000, |about| about.device = crate::fixture::parse_id("A123456")), log],
-    );
-    VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
+    let mut cluster = Cluster::stored("rules-5/two-spellings-of-camera");
     restrict_as_legal(&mut cluster, 1, SuspectedSecret, "疑似");
     assert_eq!(kinds(&cluster, 2), [SuspectedSecret]);
 }
 
+/// Film 1 is a suspected secret. Item 2 names it, item 3 has only its name, and item 4 has its bytes from another
+/// camera. Item 5 is another film.
 #[test]
 fn a_secret_is_removed_before_any_index_is_filled_and_the_copy_that_it_missed_is_restricted_and_reported() {
-    let mut cluster = Cluster::new();
-    VERSION.write(&mut cluster.rows, &(), &4);
-    indexes::all_indexes().filter(|index| index.since.0 > 4).for_each(|index| refill::clear(&mut cluster.rows, index));
-    let elsewhere = super::seal_file_command(4, 1, 1000, |about| about.device = crate::fixture::parse_id("D4"));
-    apply_all_as_station(
-        &mut cluster,
-        [
-            seal_film_command(1, 1),
-            seal_companion_command(2, 2, 1),
-            super::name_only_companion_command(3, 1),
-            elsewhere,
-            seal_film_command(5, 5),
-        ],
-    );
-    restrict_as_legal(&mut cluster, 1, SuspectedSecret, "疑似");
-    VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
+    let mut cluster = Cluster::stored("rules-4/suspected-film");
     cluster.assert_refused("archivist", disposals::propose_disposal_command(&[5]), Reason::Overloaded);
     for incomplete in [[1, 2], [1, 3]] {
         cluster.assert_refused("legal", removals::propose(&incomplete), Reason::WrongState);
@@ -481,11 +280,10 @@ fn a_secret_is_removed_before_any_index_is_filled_and_the_copy_that_it_missed_is
     assert!(people_with_entry_kind(&cluster, Kind::DecideRestriction).contains("secrecy"));
 }
 
+/// Item 1 is a film, and the indexes of its rules are whole.
 #[test]
 fn indexes_are_filled_in_turn_without_a_tick_and_tell_how_far_they_are() {
-    let mut cluster = downgrade_to_version_5(Cluster::new());
-    apply_all_as_station(&mut cluster, [seal_film_command(1, 1)]);
-    cluster.pass_time_and_tick(1000);
+    let mut cluster = Cluster::stored("rules-5/one-film");
     let mut filler = cluster.item_row(1);
     filler.description.device = crate::fixture::parse_id("desk");
     // Ids are spread evenly, as random ones are.
@@ -495,8 +293,6 @@ fn indexes_are_filled_in_turn_without_a_tick_and_tell_how_far_they_are() {
         let unfilled = indexes::list_unfilled(&cluster.rows).expect("reads").into_iter();
         Vec::from_iter(unfilled.map(|(index, at)| (index.name, (at.millionths.expect("a share") + 5000) / 10_000)))
     };
-    assert_eq!(shown(&cluster), []);
-    VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
     let later = [("protections", 0), ("ties", 0)];
     for expected in [
         [&[("recordings", 0), ("namesakes", 0)][..], &later].concat(),

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strongroom_custody::{organisation::plans::PlannedChange, registers::access};
+use strongroom_custody::organisation::plans::PlannedChange;
 use strongroom_i18n::units::format_short_size;
-use strongroom_machine::{NodeRequest, machine, rules};
+use strongroom_machine::machine;
 use strongroom_proto::cluster::*;
 use strongroom_topology::{NODES_MAX, NodeKind, NodeRow, NodeState, kinds, read};
 use strongroom_types::{Rule, rows::Overlay};
@@ -23,7 +23,6 @@ pub(super) async fn build_set_kind_command(caller: &Caller, asked: SetKindReques
 }
 
 pub(super) fn plan_kind_change(look: &ReadContext<'_>, asked: PlanKindRequest) -> Result<PlanKindResponse, Stop> {
-    rules::require_version_in_force(rules::version_in_force(look.rows)?, kinds::FIRST_RULES)?;
     let order = parse_kind_command(asked)?;
     let mut changed = Overlay::new(look.rows);
     let hindrance = refusal_from_live_state(look.node, look.rows, &order)?;
@@ -57,18 +56,6 @@ pub(in crate::handlers) fn districts_losing_catalogue(
         .retain(|row| row.kind.serves_catalogue() && changes.iter().any(|it| it.node == row.id && it.disk.is_none()));
     leaving.retain(|row| staying.iter().all(|other| other.district != row.district));
     Ok(to_strings(leaving.iter().map(|row| &row.district).collect::<BTreeSet<_>>()))
-}
-
-/// Refuses a storage node's request under rules that would give it the catalogue. A caller who may not propose nodes is
-/// left to the rules, which record the refusal.
-pub(super) async fn check_storage_node_supported(caller: &Caller, request: &[u8]) -> Result<(), Stop> {
-    if NodeRequest::from_bytes(request).is_ok_and(|request| request.storage) {
-        let rows = caller.rows_without_access_check().await?;
-        if access::authorize(&*rows, &caller.key, Act::NodePropose).is_ok() {
-            rules::require_version_in_force(rules::version_in_force(&*rows)?, kinds::FIRST_RULES)?;
-        }
-    }
-    Ok(())
 }
 
 /// Concerns about unfinished changes of kind, and about storage nodes that nobody looks after.

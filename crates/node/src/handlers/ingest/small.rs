@@ -40,7 +40,7 @@ async fn ingest_originals(
     let mut originals = Vec::new();
     let mut parsed = Vec::new();
     for (asked, bytes) in asked.into_iter().zip(hashed) {
-        parsed.push(parse_small_original(caller, asked, bytes).await.map(|original| originals.push(original)));
+        parsed.push(parse_small_original(caller, asked, bytes).map(|original| originals.push(original)));
     }
     let outcomes = match caller.engine().ingest_originals(&caller.actor(), &originals).await {
         Ok(outcomes) => outcomes,
@@ -65,7 +65,7 @@ async fn ingest_originals(
     Ok(parsed.into_iter().map(|parsed| parsed.and_then(|()| answers.next().expect("each has an outcome"))).collect())
 }
 
-async fn parse_small_original(
+fn parse_small_original(
     caller: &Caller,
     mut asked: IngestOriginalRequest,
     bytes: Result<HashedBytes, Refusal>,
@@ -74,7 +74,7 @@ async fn parse_small_original(
     let bytes = bytes?;
     Ok(SmallOriginal {
         idempotency: idempotency_for_original(caller, &mut asked, &bytes)?,
-        offered: parse_offered_original(caller, asked.original).await?,
+        offered: parse_offered_original(asked.original)?,
         announced: parse_digests(&asked.blake3, &asked.sha256)?,
         bytes,
     })

@@ -216,7 +216,7 @@ fn try_lift_restriction(it: &Trial<'_>) -> Result<(), Stop> {
     let records = keeping::protection_in_effect(it.rows, item)?.restrictions.into_iter().map(|(_, row)| Some(row.seq));
     try_until_one_allowed(records.chain([None]), |record| match record {
         Some(_) => it.dry_run_command(LiftRestriction { item, kind: None, record, reason: placeholder_text() }),
-        // The only way before rules version 6.
+        // Without a restriction to name, this gives the refusal.
         None => it.dry_run_command(RestrictItem { item, kind: None, reason: placeholder_text() }),
     })
 }

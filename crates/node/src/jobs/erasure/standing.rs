@@ -1,7 +1,7 @@
 //! Reads from a replica's rows where a disk stands among the erase orders, and what the cluster awaits from it.
 
 use strongroom_custody::{
-    base::{rules::Rules, step::Stop},
+    base::step::Stop,
     disposal::erasure::{
         self, ERASE_ORDERS, EraseOrderRow, ErasureSite, LOST, PARTS, SiteErasureState, closing, joint, released,
     },
@@ -110,8 +110,7 @@ pub(super) fn must_report_before_disposal(rows: &dyn Rows, disk: DiskId) -> Resu
 
 /// Whether a disk is closed as lost, and a report would end that even if it repeats an earlier one.
 pub(super) fn would_report_reopen_lost_disk(rows: &dyn Rows, disk: DiskId) -> Result<bool, RowError> {
-    Ok(closing::is_lost_but_in_cluster(rows, ErasureSite::Disk(disk))?
-        && Rules::read(rows)?.lets_returned_disk_join_attestation())
+    closing::is_lost_but_in_cluster(rows, ErasureSite::Disk(disk))
 }
 
 /// Whether a supervisor has signed for an order's erasure.

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use strongroom_custody::base::rules::Rules;
 use strongroom_machine::machine::time_without_trial_offset;
 use strongroom_shardstore::Chore;
 use strongroom_types::{DiskId, RecordSeq};
@@ -55,13 +54,6 @@ impl Upkeep {
 
 /// Returns whether to try again.
 async fn free_segments(site: &Site, disk: DiskId) -> Result<bool, Failure> {
-    let (rules, now) = {
-        let rows = site.catalog.read_here()?;
-        (Rules::read(&*rows)?, time_without_trial_offset(&*rows)?)
-    };
-    // Under earlier rules the node may go back to a release that would report the freed segments as missing.
-    if !rules.awaits_only_placed_disks() {
-        return Ok(true);
-    }
+    let now = time_without_trial_offset(&*site.catalog.read_here()?)?;
     Ok(site.disks.tend(disk, Chore::Free(now)).await?.has_work)
 }

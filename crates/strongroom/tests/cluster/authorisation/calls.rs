@@ -923,12 +923,6 @@ pub(crate) fn all_calls(certificate: Bytes) -> Vec<Call> {
                 ..Default::default()
             }
         }),
-        build_call("/strongroom.cluster.v1.ClusterService/HoldRules", Act::NodeMaintenance, |_| {
-            strongroom_proto::cluster::HoldRulesRequest {}
-        }),
-        build_call("/strongroom.cluster.v1.ClusterService/CommitRules", Act::NodeMaintenance, |_| {
-            strongroom_proto::cluster::CommitRulesRequest {}
-        }),
         build_call("/strongroom.cluster.v1.ClusterService/LimitLine", Act::LineLimit, |key| {
             strongroom_proto::cluster::LimitLineRequest {
                 idempotency_key: key,

@@ -52,7 +52,7 @@ async fn a_node_refuses_a_field_that_it_does_not_know_and_serves_callers_of_ever
         .await
         .expect("is shown");
     assert_eq!(Release::from_headers(shown.metadata()), Some(Release::OWN));
-    assert_eq!(shown.metadata().get(RULES_HEADER).expect("is named"), &rules::NEWEST.to_string());
+    assert_eq!(shown.metadata().get(RULES_HEADER).expect("is named"), &rules::CURRENT.to_string());
     assert_eq!(shown.into_inner().item.expect("an item").restriction, "", "nothing was done");
 
     let request_id = world.cluster.submit_copy_request(item);

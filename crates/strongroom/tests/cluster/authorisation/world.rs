@@ -174,7 +174,7 @@ impl World {
     pub(crate) fn peer_channel(&self, shown: &Shown, node: usize) -> Channel {
         let to = &self.genesis.nodes[node];
         let tls = client_tls_config(shown, &self.peers);
-        let channels = Channels::between_nodes(tls, NetTuning::LAN, strongroom_machine::rules::NEWEST);
+        let channels = Channels::between_nodes(tls, NetTuning::LAN, strongroom_machine::rules::CURRENT);
         channels.peer_channel(to.id, &to.peer_address).expect("an address")
     }
 

@@ -80,7 +80,7 @@ fn a_migration_adds_the_rows_that_version_1_lacks() {
     ];
     let found = open_replica(&folder.path().join("cluster/nodes/n3")).read_at_log_end(|rows| {
         let count = |table| rows.scan(table, &[], Bound::Unbounded, usize::MAX).expect("reads").len();
-        (expected.map(|(table, _)| (table, count(table))), rules::version_in_force(&*rows).expect("reads"))
+        (expected.map(|(table, _)| (table, count(table))), rules::stored_version(&*rows).expect("reads"))
     });
     assert_eq!(found.expect("reads"), (expected, 1));
 }

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 use strongroom_custody::Fact;
-use strongroom_machine::rules::NEWEST;
+use strongroom_machine::rules::CURRENT;
 use strongroom_profile::act::Act;
 use strongroom_types::msg;
 
@@ -145,7 +145,7 @@ fn a_difference_accuses_the_cluster_only_before_the_first_unknown_record() {
 
     // Later rules may keep other rows for the same records, and need no new number for that.
     let mut later = Later::new();
-    let state = minicbor::to_vec(msg!("state-rules-first", version = NEWEST + 1)).expect("encodes");
+    let state = minicbor::to_vec(msg!("state-rules-first", version = CURRENT + 1)).expect("encodes");
     for entry in later
         .entries_of_act(Act::NodeChange)
         .filter(|entry| entry.record.fact_as_message(Fact::State).is_some())
@@ -158,7 +158,7 @@ fn a_difference_accuses_the_cluster_only_before_the_first_unknown_record() {
     other_hold(&mut later);
     assert_eq!(
         unexplained_parts(&run_expecting_verdict(&later, &recompute_command_line(), TOO_OLD)),
-        json!([["rules", NEWEST + 1]])
+        json!([["rules", CURRENT + 1]])
     );
 }
 

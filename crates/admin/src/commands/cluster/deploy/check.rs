@@ -3,7 +3,6 @@
 //! It asks only what the role `ops` may read, and only what every node understands: a refusal would be a record.
 
 use strongroom_client::Client;
-use strongroom_machine::rules::notice;
 use strongroom_proto::archive::ListArchivesRequest;
 use strongroom_proto::backup::ListFoldersRequest;
 use strongroom_proto::cluster::ShowStatusResponse;
@@ -13,7 +12,6 @@ use strongroom_types::states::Concern;
 
 use super::inventory::Inventory;
 use super::release::Release;
-use crate::commands::cluster::rules;
 
 /// Under these rules, every node has the calls for archives and stations.
 const CALLS_SINCE: u32 = 4;
@@ -48,10 +46,6 @@ impl Findings {
         release: &Release,
     ) -> Self {
         let mut found = Self::from_status(status);
-        // The nodes of such a package pass over a hold that was announced ahead.
-        if release.rules < notice::HEEDED_SINCE {
-            found.is_held = Some(status.upgrade.as_ref().is_some_and(|upgrade| upgrade.held));
-        }
         if found.rules < Some(CALLS_SINCE) {
             return found;
         }
@@ -80,7 +74,7 @@ impl Findings {
         let has_key_devices = status.nodes.iter().any(|node| node.key_place.starts_with("device"));
         Self {
             rules: Some(status.rules_version.unwrap_or(1)),
-            is_held: Some(rules::is_held(status)),
+            is_held: Some(false),
             has_items: Some(status.items > 0),
             has_key_devices: (has_key_devices || unreachable_nodes.is_empty()).then_some(has_key_devices),
             unreachable_nodes,

@@ -5,7 +5,7 @@
 use strongroom_i18n::cell::{self, Cell};
 use strongroom_i18n::keys;
 use strongroom_i18n::table::Page;
-use strongroom_machine::rules::NEWEST;
+use strongroom_machine::rules::CURRENT;
 use strongroom_types::Role::{Approver, Archivist, Auditor, Custodian, Head, Inspector, Legal, Ops, Secrecy, Security};
 use strongroom_types::{Joint, Message, Role, msg};
 
@@ -109,7 +109,7 @@ impl Duties {
             let is_unheld = Applies::from_finding(found.is_held.map(|is_held| !is_held));
             self.add_for_roles(&[Ops], is_unheld, msg!("duty-hold", version));
         }
-        if version > NEWEST {
+        if version > CURRENT {
             self.add_for_roles(&[Ops], Applies::Yes, msg!("duty-check-with-new-program"));
         }
         if !found.unreachable_nodes.is_empty() {
@@ -300,7 +300,7 @@ mod tests {
         let count = |from, to| {
             Duties::for_rules_upgrade(Step { from, to, holds: false }, &findings_with_only_items()).all.len()
         };
-        let of_unknown_rules = count(NEWEST, NEWEST + 1);
-        assert!(count(NEWEST - 1, NEWEST) >= of_unknown_rules, "add the changelog's duties for version {NEWEST}");
+        let of_unknown_rules = count(CURRENT, CURRENT + 1);
+        assert!(count(CURRENT - 1, CURRENT) >= of_unknown_rules, "add the changelog's duties for version {CURRENT}");
     }
 }

@@ -10,7 +10,6 @@ use std::path::PathBuf;
 use clap::Args;
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::{columns, fields, keys};
-use strongroom_machine::rules::notice;
 use strongroom_shardstore::DiskMarker;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, UsualRole};
@@ -114,7 +113,7 @@ impl Upgrade {
         });
         if self.dry_run || open.is_empty() {
             if !self.dry_run {
-                self.hold_rules_and_show_upgrade_status(&client, output, &release).await?;
+                Self::show_upgrade_status(&client, output).await;
             }
             return output.print_json_or_text(&json, |_| {}).and_then(|()| require_no_skipped_machines(&unreached));
         }
@@ -135,7 +134,6 @@ impl Upgrade {
                     is_whole = false;
                     continue;
                 }
-                self.hold_rules_if_needed(&client, &release, Some(node)).await?;
                 match self.restarts.await_safe_to_restart(output, &client, node).await {
                     // While a machine is off, the cluster may need this node and still spare the next.
                     Err(failure) if !unreached.is_empty() && failure.message().id() == Some("restart-node-needed") => {
@@ -148,7 +146,7 @@ impl Upgrade {
             }
             install_and_restart(&client, machine, &packages, &release).await?;
         }
-        self.hold_rules_and_show_upgrade_status(&client, output, &release).await?;
+        Self::show_upgrade_status(&client, output).await;
         output.print_json_or_text(&json, |page| {
             if is_whole {
                 page.write_message(msg!("upgrade-done"));
@@ -178,49 +176,11 @@ impl Upgrade {
         self.no_commit || !self.district.is_empty()
     }
 
-    /// Holds the rules if this run must not commit. If no node can do that yet, `next` must not be the last old one.
-    async fn hold_rules_if_needed(
-        &self,
-        client: &Client,
-        release: &Release,
-        next: Option<&Node>,
-    ) -> Result<(), Failure> {
-        if !self.should_hold_rules() {
-            return Ok(());
-        }
-        let status = client.show_status().await?;
-        if Some(release.rules) <= status.rules_version {
-            return Ok(());
-        }
-        if let Some(node) = rules::connect_to_hold_aware_node(client).await? {
-            return rules::hold_rules(&node).await;
-        }
-        if release.rules >= notice::HEEDED_SINCE && rules::hold_rules_by_maintenance_notice(client).await? {
-            return Ok(());
-        }
-        let mut old = status.nodes.iter().filter(|it| !it.is_unreachable() && it.rules_version <= status.rules_version);
-        if next.is_some_and(|next| old.any(|other| !next.is_at(&other.address))) {
-            Ok(())
-        } else {
-            Err(rules::hold_unsupported_failure())
-        }
-    }
-
-    /// Makes sure of the hold, and says what the cluster waits for.
-    async fn hold_rules_and_show_upgrade_status(
-        &self,
-        client: &Client,
-        output: Output,
-        release: &Release,
-    ) -> Result<(), Failure> {
-        self.hold_rules_if_needed(client, release, None).await?;
-        // The machines are done, whether or not the cluster answers.
-        if let Ok(Some(node)) = rules::connect_to_hold_aware_node(client).await
-            && let Ok(status) = node.show_status().await
-        {
+    /// Says what the cluster waits for.
+    async fn show_upgrade_status(client: &Client, output: Output) {
+        if let Ok(status) = client.show_status().await {
             output.print_page_to_stderr(|page| rules::print_upgrade_progress(page, &status));
         }
-        Ok(())
     }
 
     /// Refuses a package that does not fit, and finds the duties that it brings. `installed` has the machines that lack it.
