@@ -9,7 +9,7 @@ Run it once for each release. It overwrites no archive, because the tests have t
     files/           originals with their receipts
     profiles/        the profiles of the release
     items.json       the item of each original; since 0.3.0 one has two restrictions, one a hold by text, and
-                     one was refiled
+                     one was refiled; since 0.4.0 one has two classes, and one a corrected camera
     out/             a copy-out, a certificate of disposal, a checkpoint, a proof of a draw, a package; since
                      0.2.0 also an auditor's exports of records and rows, and since 0.3.0 a month's corrected report
     backups/, passkey/, station-state/    where the release had them
@@ -161,6 +161,19 @@ def use_rules_6():
     say("cluster line limit d2 500mbit --reason 与办公共用线路")
 
 
+def use_rules_7():
+    for device in ["D5", "D6"]:
+        say(f"device add {device} --unit U1 --type bwc")
+    ingest("classified", 2000, "--device D5")
+    for name in ["trade-secret", "personal-privacy"]:
+        say(f"--as legal item classify {{classified}} {name} --basis 当事人申请")
+    ingest("misnamed", 2000, "--device D5")
+    for office in ["legal", "head"]:
+        say(f"--as {office} item correct-camera {{misnamed}} --to D6 --reason 填错")
+    say("--as security principal set-card recorder ZF205 --reason 换证")
+    say("--as legal hold place G1 --authority 市纪委 --reason 核查 --item {gone}")
+
+
 class Browser(trial.Browser):
     """Sends the console's forms, and signs them with an Ed25519 passkey."""
 
@@ -292,6 +305,8 @@ def main():
             hand_out()
             if has("item refile"):
                 use_rules_6()
+            if has("item correct-camera"):
+                use_rules_7()
             if has("passkey"):
                 enrol(places["consoles"][0])
             if has("backup"):
