@@ -40,6 +40,10 @@ pub(crate) fn replace_chinese_word_with_code(line: &[OsString], error: &Error) -
     let role = || if argument.starts_with("--role") { guess_role_from_office_name(&said) } else { None };
     let code = code.or_else(|| role().map(str::to_owned));
     let code = code.or_else(|| to_half_width_if_not_chinese(&said))?;
+    // The caller parses again after each replacement, and would never end.
+    if code == said {
+        return None;
+    }
     replace_argument_value(line, &argument, &said, &code)
 }
 
@@ -96,6 +100,15 @@ mod tests {
             assert_eq!(with_words_replaced_by_codes(&in_full(line)), Some(in_full(expected)));
         }
         assert_eq!(with_words_replaced_by_codes("strongroom principal register li --certificate c --role 厨师"), None);
+    }
+
+    #[test]
+    fn a_code_that_its_option_refuses_is_not_tried_again() {
+        for code in ["video", "legal"] {
+            let words = ["strongroom", "item", "list", "--from", code].map(OsString::from);
+            let error = Arguments::try_parse_from(&words).unwrap_err();
+            assert_eq!(replace_chinese_word_with_code(&words, &error), None, "{code}");
+        }
     }
 
     #[test]
