@@ -9,8 +9,9 @@ use std::process::Command;
 use strongroom_testkit::{Cluster, Shape, seeded_random_bytes, wait_for};
 
 use crate::BINARY;
+use crate::releases::assert_same_terms;
 
-const KEPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/compat");
+const ARCHIVE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/compat/0.1.0.tar.gz");
 /// Sizes of originals: one that is stored whole, one in shards.
 const SIZES: [usize; 2] = [4_000, 90_000];
 
@@ -25,12 +26,7 @@ fn run_tar(words: &[&OsStr]) {
 
 #[test]
 fn the_stored_cluster_of_an_earlier_build_goes_on() {
-    let archives: Vec<_> = fs::read_dir(KEPT).expect("reads").map(|entry| entry.expect("reads").path()).collect();
-    assert!(!archives.is_empty(), "the archive is missing");
-    archives.iter().for_each(|archive| assert_old_release_cluster_works(archive));
-}
-
-fn assert_old_release_cluster_works(archive: &Path) {
+    let archive = Path::new(ARCHIVE);
     let folder = tempfile::tempdir().expect("a folder");
     run_tar(&["xzf".as_ref(), archive.as_os_str(), "-C".as_ref(), folder.path().as_os_str()]);
     renew_certificates(&folder.path().join("cluster"));
@@ -40,6 +36,7 @@ fn assert_old_release_cluster_works(archive: &Path) {
     let wall = || cluster.run_for_json(&["cluster", "clock"])["wall"].clone();
     let before = wall();
     wait_for(&format!("a tick of the clock of {}", archive.display()), || wall() != before);
+    assert_same_terms(&cluster, archive);
     let holds = cluster.run_for_json(&["--as", "legal", "hold", "list"]);
     assert_eq!(holds.as_array().map(Vec::len), Some(1), "{}: {holds:#}", archive.display());
     let of_device = cluster.run_for_json(&["item", "list", "--device", "D1"]);

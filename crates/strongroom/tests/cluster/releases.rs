@@ -1,9 +1,9 @@
 //! What a release has stored, every later one opens. `tests/releases` has a stopped trial cluster that each release's own binary
-//! made, and `make.py` there says what is in it. These archives are never made anew.
+//! made, and `make.py` there says what is in it. These archives are never made anew. `terms.py` compares what keeps and
+//! restricts each item with what 0.4.0 said of it.
 //!
 //! Their authorities end in December 2046. Ports, certificates and boot ids are set anew for each run.
 
-mod answers;
 mod later;
 mod migration;
 mod newer;
@@ -39,14 +39,16 @@ use crate::console::world::block_on;
 const RELEASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/releases");
 const NODES: [&str; 4] = ["n1", "n2", "n3", "n4"];
 const KEPT: [&str; 6] = ["held", "evidence", "attached", "form", "statement", "late"];
-/// The further items in the clusters of 0.3.0 and later.
-const FURTHER: [&str; 3] = ["restricted", "worded", "refiled"];
-/// Their hold by text.
+/// The further items in later clusters: three since 0.3.0, and two more since 0.4.0.
+const FURTHER: [&str; 5] = ["restricted", "worded", "refiled", "classified", "misnamed"];
+/// The hold by text, since 0.3.0.
 const TEXT_HOLD: &str = "T1";
+/// The hold that names only a disposed item, since 0.4.0.
+const GONE_HOLD: &str = "G1";
 
 #[test]
 fn a_cluster_of_ce1cbef_is_migrated_and_goes_on() {
-    let stored = Stored::up(extract_ready_to_run("ce1cbef"));
+    let stored = Stored::up_with_same_terms("ce1cbef");
     let records = stored.run_for_json("ledger records --limit 1000");
     let migrations =
         expect_json_array(&records).iter().filter(|record| record.to_string().contains("data version 1 to 3"));
@@ -66,7 +68,7 @@ fn a_cluster_of_ce1cbef_is_migrated_and_goes_on() {
 
 #[test]
 fn a_cluster_of_9df72f9_goes_on() {
-    let stored = Stored::up(extract_ready_to_run("9df72f9"));
+    let stored = Stored::up_with_same_terms("9df72f9");
     stored.assert_old_data_readable();
     stored.run_for_json("verify out/package/REQ-4 --policy cluster/policy.tlog-policy");
     assert_eq!(expect_json_array(&stored.run_for_json("--as legal package list")).len(), 1);
@@ -95,6 +97,29 @@ fn a_cluster_of_3cae7d9_goes_on_with_its_archive_its_station_and_the_rows_of_rul
 }
 
 #[test]
+fn a_cluster_of_86bacf7_goes_on_with_its_archive_its_station_and_the_rows_of_rules_7() {
+    let stored = goes_on_with_its_archive_and_its_station("86bacf7");
+    stored.assert_rules_6_rows_apply();
+    stored.assert_rules_7_rows_apply();
+    stored.stop_and_assert_intact();
+}
+
+#[test]
+fn the_lived_in_cluster_of_6ccf61a_opens_with_the_same_terms_and_its_proofs_verify() {
+    run_script(&["open_lived_in.py", BINARY, "6ccf61a"]);
+}
+
+#[test]
+fn the_lived_in_cluster_of_3cae7d9_opens_with_the_same_terms_and_its_proofs_verify() {
+    run_script(&["open_lived_in.py", BINARY, "3cae7d9"]);
+}
+
+#[test]
+fn the_lived_in_cluster_of_86bacf7_opens_with_the_same_terms_and_its_proofs_verify() {
+    run_script(&["open_lived_in.py", BINARY, "86bacf7"]);
+}
+
+#[test]
 fn an_archive_of_f714812_passes_a_drill_restores_onto_new_machines_and_goes_on() {
     its_archive_passes_a_drill_restores_and_goes_on("f714812");
 }
@@ -109,8 +134,13 @@ fn an_archive_of_3cae7d9_passes_a_drill_restores_onto_new_machines_and_goes_on()
     its_archive_passes_a_drill_restores_and_goes_on("3cae7d9");
 }
 
+#[test]
+fn an_archive_of_86bacf7_passes_a_drill_restores_onto_new_machines_and_goes_on() {
+    its_archive_passes_a_drill_restores_and_goes_on("86bacf7");
+}
+
 fn goes_on_with_its_archive_and_its_station(commit: &str) -> Stored {
-    let stored = Stored::up(extract_ready_to_run(commit));
+    let stored = Stored::up_with_same_terms(commit);
     stored.assert_old_data_readable();
     stored.run_for_json("verify out/package/REQ-4 --policy cluster/policy.tlog-policy");
     stored.assert_backup_loads();
@@ -155,6 +185,12 @@ struct Stored {
 }
 
 impl Stored {
+    fn up_with_same_terms(name: &str) -> Self {
+        let stored = Self::up(extract_ready_to_run(name));
+        assert_same_terms(&stored.cluster, &archive_path(name));
+        stored
+    }
+
     fn up(folder: TempDir) -> Self {
         let items = serde_json::from_slice(&fs::read(folder.path().join("items.json")).expect("reads")).expect("JSON");
         let shape = Shape { nodes: NODES.len(), districts: 4, scheme: "2+2", ..Shape::default() };
@@ -178,7 +214,8 @@ impl Stored {
         let listed = self.run_for_json("item list --device D1");
         assert_eq!(expect_json_array(&listed).len(), KEPT.len(), "{listed:#}");
         let holds = self.run_for_json("--as legal hold list");
-        let holds: Vec<_> = column(&holds, "hold").into_iter().filter(|hold| *hold != TEXT_HOLD).collect();
+        let holds: Vec<_> =
+            column(&holds, "hold").into_iter().filter(|hold| ![TEXT_HOLD, GONE_HOLD].contains(hold)).collect();
         assert_eq!(holds, ["H1", "H2"]);
         assert_eq!(column(&self.run_for_json("--as legal case items C1"), "item"), [self.item_id("evidence")]);
         for (request, item) in [("REQ-1", "held"), ("REQ-2", "evidence"), ("REQ-3", "attached")] {
@@ -279,6 +316,16 @@ impl Stored {
                 .iter()
                 .any(|line| line["district"] == "d2" && line["limited"] == true)
         });
+    }
+
+    fn assert_rules_7_rows_apply(&self) {
+        let show = |name| self.run_for_json(&format!("--as legal item show {}", self.item_id(name)));
+        let classified = self.item_id("classified");
+        self.run_for_json(&format!("--yes --as legal item classify {classified} trade-secret --lift --basis 已公开"));
+        assert_eq!(show("classified")["classes"], json!(["personal-privacy"]));
+        assert_eq!(show("misnamed")["device"], "D6");
+        self.run_and_assert_says("--as security principal list", "ZF205");
+        assert_eq!(self.run_for_json(&format!("--as legal hold show {GONE_HOLD}"))["coverage"]["gone_item_count"], 1);
     }
 
     /// The spool has the only copy of one recording.
@@ -382,18 +429,37 @@ impl Stored {
     }
 }
 
+/// Each item of a stored cluster has the terms, holds, restrictions and classes that are recorded beside its archive.
+pub(crate) fn assert_same_terms(cluster: &Cluster, archive: &Path) {
+    let folder = cluster.scratch_path("").display().to_string();
+    run_script(&["terms.py", "compare", BINARY, &archive.display().to_string(), &folder]);
+}
+
+/// Runs a script of `tests/releases`, which must succeed.
+fn run_script(words: &[&str]) {
+    let done = Command::new("python3").arg("-B").args(words).current_dir(RELEASES).output().expect("python3 runs");
+    let said = [&done.stdout, &done.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    assert!(done.status.success(), "{}{}", said[0], said[1]);
+}
+
 /// The archive of a release, with ports of its own and certificates that are valid today.
-fn extract_ready_to_run(commit: &str) -> TempDir {
-    let folder = extract(commit);
+fn extract_ready_to_run(name: &str) -> TempDir {
+    let folder = extract(name);
     move_to_free_ports(&folder.path().join("cluster"));
     renew_certificates(folder.path());
     folder
 }
 
-fn extract(commit: &str) -> TempDir {
+/// The name is a commit, or `COMMIT/NAME` for a further cluster of that release.
+fn archive_path(name: &str) -> PathBuf {
+    let ending = if name.contains('/') { "xz" } else { "gz" };
+    format!("{RELEASES}/{name}.tar.{ending}").into()
+}
+
+fn extract(name: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("a folder");
     let mut tar = Command::new("tar");
-    tar.arg("xzf").arg(format!("{RELEASES}/{commit}.tar.gz")).arg("-C").arg(folder.path());
+    tar.arg("xf").arg(archive_path(name)).arg("-C").arg(folder.path());
     // A folder archive keeps the end of a lock as the time of the file.
     tar.arg("--warning=no-timestamp");
     assert!(tar.status().expect("tar runs").success());
