@@ -45,7 +45,7 @@ DURATIONS = $(wildcard $(patsubst %,target/nextest/%/junit.xml,$(or $(OF),test t
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: help demo dev test-build test test-rest test-all test-slow check gate soak slowest long bare only crate console pictures whole lives laws flips faults crashes disasters upgrade answers build wheel deb dist bundle portable mixed browser java8 ffmpegs installed machines station whisper ceph bench lines \
+.PHONY: help demo dev test-build test test-rest test-all test-slow check gate soak slowest long bare only crate console pictures whole lives laws flips faults crashes disasters upgrade build wheel deb dist bundle portable mixed browser java8 ffmpegs installed machines station whisper ceph bench lines \
 	regenerate verify lint doc tidy fmt fix bootstrap root
 
 help: ## this menu
@@ -156,10 +156,6 @@ upgrade: ## clusters of 0.2.0 and 0.3.0, built from the history, are upgraded no
 	tests/releases/build.sh 3cae7d9
 	$(MAKE) --no-print-directory long TESTS='test(releases::rolling::)' ARGS='--run-ignored only --test-threads 1'
 
-answers: build ## those releases and this build read lived-in clusters before and after their upgrade, and must agree
-	@scripts/bootstrap.sh --test
-	python3 -B tests/releases/answers.py all "$(RELEASE)/strongroom"
-
 ## What we ship, and its tests
 build: bootstrap ## the binary that we ship, in target/release/strongroom
 	$(SHIPPED) cargo build $(ALL) --release --bin strongroom
@@ -258,10 +254,11 @@ regenerate: ## after a change to commands or rules: the golden bytes, the replay
 verify: lint doc tidy ## lints, documentation and tidiness; changes no source
 
 # Clippy shares the macros and C libraries of the tests, which take minutes to compile.
-lint: ## rustfmt, clippy and the linters of scripts; a warning is an error
+lint: ## rustfmt, clippy, the linters of scripts and breaks of the API; a warning is an error
 	@scripts/bootstrap.sh --lint
 	cargo fmt --all --check
 	scripts/lint.sh
+	python3 -B tests/releases/breaking.py
 	cc -fsyntax-only -Wall -Wextra -Werror benches/copies.c
 	cargo clippy $(ALL) --all-targets -- -D warnings
 

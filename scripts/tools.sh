@@ -218,7 +218,7 @@ linters() {
         "$folder/bin/pip" install --quiet --disable-pip-version-check --requirement lint/requirements.txt >&2
         cp lint/package.json "$folder/"
         npm install --prefix "$folder" --loglevel=error --ignore-scripts --no-audit --no-fund --no-package-lock >&2
-        ln -s ../shellcheck/bin/shellcheck ../node_modules/.bin/{biome,tsc} "$folder/bin/"
+        ln -s ../shellcheck/bin/shellcheck ../node_modules/.bin/{biome,buf,tsc} "$folder/bin/"
         touch "$folder/complete"
     fi
     echo "$folder"

@@ -27,7 +27,6 @@ import tagging
 import units
 from feed import Feed
 from model import Life
-from trial import CHECKOUT
 from world import Broken, Line, World, require, subcommands
 
 ACTS, STEPS_IN_ACT = 8, 3
@@ -37,8 +36,6 @@ BEGINNINGS = ["record", "record", "record", "record_marked", "record_after_clock
 BEGINNINGS += ["record_on_a_matter", "take_over_backdated"]
 MEMBERS = ["send_a_log", "send_a_log", "send_a_duplicate"]
 COMMON = ["dock", "dock_elsewhere", "dispose", "dispose", "dispose"]
-# The commands of this release need no event.
-RELEASE = "f714812"
 
 # The names of two events, in the order in which they meet a film.
 Pair = tuple[str, str]
@@ -243,11 +240,11 @@ def commands_below(binary: str, *words: str) -> list[str]:
 
 
 def check_commands(binary: str) -> bool:
-    released = (CHECKOUT / f"tests/releases/{RELEASE}/commands.txt").read_text()
+    excused = Path(__file__).with_name("unplayed.txt").read_text().splitlines()
     played = [path for path in Path(__file__).parent.glob("*.py") if path.stem not in ("readings", "states")]
     source = "".join(path.read_text() for path in played)
     unplayed = [it for it in commands_below(binary) if not re.search(f'"{it}[ "{{]', source)]
-    lacking = [it for it in unplayed if not re.search(f"^strongroom {it}(:|$)", released, re.M)]
+    lacking = [it for it in unplayed if it not in excused]
     print(f"{len(unplayed)} commands have no event, and these of them are new: {lacking}")
     return not lacking
 

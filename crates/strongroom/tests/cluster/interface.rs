@@ -1,9 +1,4 @@
-//! A running cluster answers as every release did. `src/tests.rs` has the gates that need no cluster.
-
-use std::collections::BTreeSet;
-use std::fs;
-use std::path::Path;
-use std::process::Command;
+//! A call without pages answers with the whole list.
 
 use strongroom_client::{Client, ClientError, Context};
 use strongroom_proto::admin::{AddDeviceRequest, Device};
@@ -15,43 +10,8 @@ use strongroom_types::Reason;
 
 use crate::BINARY;
 
-const RELEASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/releases");
-
 fn start_three_nodes() -> Cluster {
     Cluster::start_new(BINARY, Shape::three_nodes())
-}
-
-#[test]
-fn every_released_exit_code_json_key_and_metric_is_still_given() {
-    let tour = Command::new("python3").arg(Path::new(RELEASES).join("tour.py")).arg(BINARY).output().expect("runs");
-    assert!(tour.status.success(), "{}", String::from_utf8_lossy(&tour.stderr));
-    let given = String::from_utf8(tour.stdout).expect("text");
-
-    let folders = fs::read_dir(RELEASES).expect("reads").map(|entry| entry.expect("reads").path());
-    let folders: Vec<_> = folders.filter(|folder| folder.join("calls.txt").exists()).collect();
-    assert!(!folders.is_empty(), "there are releases");
-    for folder in folders {
-        let [tour, metrics] =
-            ["tour.txt", "metrics.txt"].map(|name| fs::read_to_string(folder.join(name)).expect(name));
-        let metrics: String = metrics.lines().map(|name| format!("/metrics: {name} any\n")).collect();
-        let released = tour + &metrics;
-        let lost = missing_released_lines(&released, &given).join("\n");
-        assert!(lost.is_empty(), "what {} released must keep working, and this does not:\n{lost}", folder.display());
-    }
-}
-
-#[test]
-fn a_lost_key_another_kind_of_value_and_another_exit_code_are_noticed() {
-    let released = "show: .a any\nshow: .b any\nshow: .c number\nshow: .d string\nshow: exit 3";
-    let given = "show: .a string\nshow: .c string\nshow: .d string\nshow: .e string\nshow: exit 1";
-    assert_eq!(missing_released_lines(released, given), ["show: .b any", "show: .c number", "show: exit 3"]);
-}
-
-/// A released line that ends in `any` is kept by one that ends in anything.
-fn missing_released_lines<'a>(released: &'a str, given: &str) -> Vec<&'a str> {
-    let any = given.lines().filter_map(|line| Some(format!("{} any", line.rsplit_once(' ')?.0)));
-    let given: BTreeSet<_> = given.lines().map(str::to_owned).chain(any).collect();
-    released.lines().filter(|line| !given.contains(*line)).collect()
 }
 
 #[test]
