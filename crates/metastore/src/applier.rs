@@ -38,7 +38,7 @@ impl From<&RaftMembership> for Members {
         Self {
             voters: membership.voter_ids().map(NodeId).collect(),
             sets: membership.get_joint_config().iter().map(set).collect(),
-            learners: membership.learner_ids().map(NodeId).collect(),
+            learners: membership.non_write_voter_ids().map(NodeId).collect(),
             addresses: membership.nodes().map(|(node, peer)| (NodeId(*node), peer.address.clone())).collect(),
             changing: membership.get_joint_config().len() > 1,
         }

@@ -2,15 +2,16 @@
 
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
-use openraft::SnapshotPolicy;
+use openraft::{SnapshotPolicy, StepDownPolicy};
 use strongroom_types::NodeId;
 
 /// Raft's timeouts. The defaults suit districts a few milliseconds apart, on lines that footage fills.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RaftTiming {
-    /// Interval of the leader's heartbeats; also the timeout of one small append to a follower.
+    /// Interval of the leader's heartbeats.
     pub heartbeat: Duration,
     pub election_min: Duration,
+    /// Also the leader's lease, and the timeout of a vote or a small append.
     pub election_max: Duration,
 }
 
@@ -80,6 +81,7 @@ impl MetastoreConfig {
         }
     }
 
+    /// The defaults that remain bound queues or batches, or set what only openraft's own transports and tools read.
     pub(crate) fn to_raft_config(&self) -> Result<openraft::Config, String> {
         let later = self.snapshot_after / 50 * (self.node.0 % 8);
         let config = openraft::Config {
@@ -89,9 +91,25 @@ impl MetastoreConfig {
             election_timeout_max: duration_to_millis(self.timing.election_max)?,
             max_payload_entries: 64,
             snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_after.saturating_add(later)),
-            replication_lag_threshold: self.snapshot_after.saturating_mul(2),
             // Only `purges` purges the log.
             max_in_snapshot_log_to_keep: u64::MAX,
+            // When this queue is full, Raft answers no heartbeat. It must outlast the installation of a snapshot.
+            state_machine_channel_size: Some(1 << 16),
+            // A learner may return without its metadata. A voter that lost entries does not start: see `guard`.
+            allow_log_reversion: Some(true),
+            // A leader that restarts waits for an election timeout. If it stood at once, it could depose its successor,
+            // and would do so even where `first_term` forbids elections.
+            enable_leader_restore: Some(false),
+            // `network` has no call for it.
+            enable_pre_vote: Some(false),
+            // Each read asks a quorum and waits for all that is committed, so no read rests on a clock.
+            enable_local_lease_read: Some(false),
+            enable_relaxed_read: Some(false),
+            // Each round of heartbeats goes to all members, also while entries flow and while no quorum answers.
+            heartbeat_min_interval: Some(0),
+            quorum_loss_probe_interval: None,
+            // A leader that has removed itself first tells the others that this is committed.
+            removed_leader_step_down: StepDownPolicy::After(duration_to_millis(self.timing.heartbeat)?),
             ..openraft::Config::default()
         };
         config.validate().map_err(|error| error.to_string())

@@ -10,16 +10,20 @@ use std::{
 };
 
 use bytes::Bytes;
-use openraft::error::{CheckIsLeaderError, ClientWriteError, RaftError};
+use openraft::{
+    Instant as _, LinearizerOption, ReadPolicy, ServerState,
+    errors::{ClientWriteError, LinearizableReadError, RaftError},
+    impls::ProgressResponder,
+    raft::ClientWriteResult,
+    rt::WatchReceiver,
+    type_config::alias::OneshotReceiverOf,
+};
 use strongroom_proto::{
     peer::{ProposeRequest, ReadIndexRequest},
     status,
 };
 use strongroom_types::{Joint, Message, NodeId, Reason, limits, msg};
-use tokio::{
-    sync::oneshot,
-    time::{Instant, sleep, timeout_at},
-};
+use tokio::time::{Instant, sleep, timeout_at};
 use tonic::{Code, Request, Status};
 
 use crate::{
@@ -29,7 +33,7 @@ use crate::{
     led::Led,
     log_store::LogStore,
     network::{self, PeerChannels},
-    raft::{Batch, LoggedMark, Opaque, PeerNode, Raft, TypeConfig, Vote},
+    raft::{Batch, Opaque, PeerNode, Raft, RaftMetrics, TypeConfig, Vote},
     signing::Signing,
     state_machine::StateMachine,
     transfers::Transfers,
@@ -84,10 +88,7 @@ pub(crate) enum AttemptError {
 }
 
 /// A batch that was submitted to openraft.
-pub(crate) struct Pending {
-    mark: LoggedMark,
-    answer: oneshot::Receiver<openraft::raft::ClientWriteResult<TypeConfig>>,
-}
+pub(crate) struct Pending(OneshotReceiverOf<TypeConfig, ClientWriteResult<TypeConfig>>);
 
 /// The leader, as far as this node knows.
 pub(crate) enum Leader {
@@ -102,12 +103,12 @@ pub(crate) enum Leader {
 impl Core {
     /// The newest vote that this node has given or follows.
     pub(crate) fn current_vote(&self) -> Vote {
-        self.raft.server_metrics().borrow().vote
+        self.raft.server_metrics().borrow_watched().vote
     }
 
     pub(crate) fn leader(&self) -> Leader {
-        let metrics = self.raft.server_metrics();
-        let metrics = metrics.borrow();
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
         match metrics.current_leader {
             Some(leader) if leader == self.node.0 => {
                 // A leader that has lost its vote steps down; see `Metastore::change_voters`.
@@ -116,7 +117,7 @@ impl Core {
                     Leader::Nobody(msg!("leader-no-longer-voter"))
                 } else if self.hands_over.load(Ordering::Acquire) {
                     Leader::Nobody(msg!("leader-transferring-leadership"))
-                } else if self.time_since_quorum_ack() > self.lease {
+                } else if time_since_quorum_ack(&metrics).is_some_and(|since| since > self.lease) {
                     Leader::Nobody(msg!("previous-leader-without-quorum"))
                 } else {
                     Leader::Here
@@ -130,16 +131,10 @@ impl Core {
         }
     }
 
-    /// Time since a quorum last acknowledged this leader. Raft updates it at least with each heartbeat.
-    fn time_since_quorum_ack(&self) -> Duration {
-        let metrics = self.raft.data_metrics();
-        let since = metrics.borrow().millis_since_quorum_ack;
-        since.map_or(Duration::ZERO, Duration::from_millis)
-    }
-
     /// Returns once this leader has been without a quorum for `leader_timeout`.
     async fn wait_until_without_quorum(&self) {
-        while self.time_since_quorum_ack() < self.leader_timeout {
+        let metrics = self.raft.metrics();
+        while time_since_quorum_ack(&metrics.borrow_watched()).is_none_or(|since| since < self.leader_timeout) {
             sleep(LOOK_AROUND_AFTER).await;
         }
     }
@@ -147,10 +142,10 @@ impl Core {
     /// Waits briefly for a possible change of leader.
     pub(crate) async fn wait_briefly_for_leader_change(&self, deadline: Instant) {
         let mut metrics = self.raft.server_metrics();
-        metrics.borrow_and_update();
+        let before = metrics.borrow_watched().current_leader;
         let until = deadline.min(Instant::now() + ASK_AGAIN_AFTER);
         // The caller retries after a change and after a timeout alike.
-        let _ = timeout_at(until, metrics.changed()).await;
+        let _ = timeout_at(until, metrics.wait_until(|metrics| metrics.current_leader != before)).await;
     }
 
     /// Hands a batch to this node's Raft. Batches are appended in the order in which this is called.
@@ -161,19 +156,16 @@ impl Core {
         if self.is_sole_voter_out_of_space() {
             return Err(AttemptError::NotTaken(msg!("metadata-disk-full")));
         }
-        let batch = Batch::new(commands);
-        let mark = batch.logged.clone();
-        let answer = self.raft.client_write_ff(batch).await;
-        answer
-            .map(|answer| Pending { mark, answer })
-            .map_err(|fatal| AttemptError::Stopped(Message::english_prose(fatal)))
+        let (responder, answer) = ProgressResponder::complete_only();
+        let submitted = self.raft.client_write_ff(Batch::new(commands), Some(responder)).await;
+        submitted.map(|()| Pending(answer)).map_err(|fatal| AttemptError::Stopped(Message::english_prose(fatal)))
     }
 
     /// Whether this is the only voter and it has no room for an entry. A sole voter waits for room. One of several
     /// stops when it cannot write, and the others go on without it.
     fn is_sole_voter_out_of_space(&self) -> bool {
         let metrics = self.raft.server_metrics();
-        let is_alone = metrics.borrow().membership_config.voter_ids().count() == 1;
+        let is_alone = metrics.borrow_watched().membership_config.voter_ids().count() == 1;
         is_alone && (self.free_bytes)() < limits::METADATA_ROOM_FOR_ENTRIES
     }
 
@@ -183,23 +175,17 @@ impl Core {
         pending: Pending,
         deadline: Instant,
     ) -> Result<Done, AttemptError> {
-        let Pending { mark, answer } = pending;
-        let unless_logged = |otherwise: fn(Message) -> AttemptError, detail: Message| {
-            if mark.is_logged() { AttemptError::Unknown(detail) } else { otherwise(detail) }
-        };
         let answer = tokio::select! {
-            answer = timeout_at(deadline, answer) => answer,
+            answer = timeout_at(deadline, pending.0) => answer,
             () = self.wait_until_without_quorum() => return Err(AttemptError::Unknown(msg!("leader-without-quorum"))),
         };
         match answer {
             Ok(Ok(Ok(written))) => Ok(Done { log_index: written.log_id.index, outcomes: written.data.0 }),
-            Ok(Ok(Err(ClientWriteError::ForwardToLeader(_)))) => {
-                Err(unless_logged(AttemptError::NotTaken, msg!("node-not-leader")))
-            }
-            Ok(Ok(Err(error @ ClientWriteError::ChangeMembershipError(_)))) => {
-                Err(unless_logged(AttemptError::Stopped, Message::english_prose(error)))
-            }
-            Ok(Err(_)) => Err(unless_logged(AttemptError::Stopped, msg!("raft-stopped"))),
+            Ok(Ok(Err(ClientWriteError::ForwardToLeader(_)))) => Err(AttemptError::NotTaken(msg!("node-not-leader"))),
+            // An entry that is cut from this log may survive in another, and still be committed.
+            Ok(Ok(Err(ClientWriteError::LogEntryDiscarded(_)))) => Err(AttemptError::Unknown(msg!("node-not-leader"))),
+            Ok(Ok(Err(error))) => Err(AttemptError::Unknown(Message::english_prose(error))),
+            Ok(Err(_)) => Err(AttemptError::Unknown(msg!("raft-stopped"))),
             Err(_) => Err(AttemptError::Unknown(msg!("command-commit-timeout"))),
         }
     }
@@ -245,18 +231,21 @@ impl Core {
         }
     }
 
-    /// The read index, if a quorum confirms that this node is the leader.
+    /// The read index, if a quorum confirms that this node is the leader. It is never before the first entry of this
+    /// term, so it covers all that earlier leaders acknowledged, including this node before a restart.
     pub(crate) async fn read_index_as_leader(&self) -> Result<u64, AttemptError> {
         // The quorum check sends heartbeats, which would keep the others from electing a new leader.
         if self.hands_over.load(Ordering::Acquire) {
             return Err(AttemptError::NotTaken(msg!("leader-transferring-leadership")));
         }
-        match self.raft.get_read_log_id().await {
-            Ok((read, _)) => Ok(read.map_or(0, |id| id.index)),
-            Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(_))) => {
+        // The wait is short, so that a peer learns the reason before its own attempt times out.
+        let by_quorum = LinearizerOption::from(ReadPolicy::ReadIndex).with_wait_timeout(self.lease / 2);
+        match self.raft.get_read_log_id(by_quorum).await {
+            Ok((read, _)) => Ok(read.index()),
+            Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(_))) => {
                 Err(AttemptError::NotTaken(msg!("node-not-leader")))
             }
-            Err(RaftError::APIError(CheckIsLeaderError::QuorumNotEnough(_))) => {
+            Err(RaftError::APIError(LinearizableReadError::QuorumNotEnough(_))) => {
                 Err(AttemptError::NotTaken(msg!("leader-without-quorum")))
             }
             Err(RaftError::Fatal(fatal)) => Err(AttemptError::Stopped(Message::english_prose(fatal))),
@@ -298,6 +287,12 @@ impl Core {
     pub(crate) fn is_stopping(&self) -> bool {
         self.stopping.load(Ordering::Acquire)
     }
+}
+
+/// Time since a quorum last acknowledged this node as its leader; `None` if it does not lead, or none has yet.
+pub(crate) fn time_since_quorum_ack(metrics: &RaftMetrics) -> Option<Duration> {
+    let is_own_quorum = metrics.state == ServerState::Leader && metrics.membership_config.voter_ids().eq([metrics.id]);
+    if is_own_quorum { Some(Duration::ZERO) } else { metrics.last_quorum_acked.map(|acked| acked.elapsed()) }
 }
 
 /// Whether a failed call certainly proposed nothing: it never reached the handler, or the peer says so.

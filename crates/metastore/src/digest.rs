@@ -22,13 +22,11 @@ pub struct SignedStateSummary {
 
 #[cfg(test)]
 mod tests {
-    use openraft::CommittedLeaderId;
-
-    use crate::{live::Applied, raft::LogId};
+    use crate::{live::Applied, raft};
 
     #[test]
     fn the_digest_that_voters_sign_is_fixed() {
-        let applied = Applied { last: Some(LogId::new(CommittedLeaderId::new(2, 1), 7)), ..Applied::default() };
+        let applied = Applied { last: Some(raft::log_id(2, 1, 7)), ..Applied::default() };
         // The entry, no members, the field that is no longer used, and the sum of no rows.
         let form = [b"\x84\x83\x02\x01\x07\x82\xf6\x82\x80\x80\xf6\x59\x08\x00".as_slice(), &[0; 2048]].concat();
         assert_eq!(applied.digest(), blake3::derive_key("strongroom 2026 state digest", &form));

@@ -3,22 +3,21 @@
 //! Each value has exactly one encoding, decoding is all or nothing, and field numbers are never reused; golden-byte
 //! tests enforce this. Nothing here depends on how openraft lays out its types.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use bytes::Bytes;
 use minicbor::{
     Decode, Decoder, Encode, Encoder,
     bytes::{ByteArray, ByteVec},
     decode, encode,
 };
-use openraft::{
-    CommittedLeaderId, LeaderId,
-    raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse},
-};
+use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, VoteRequest, VoteResponse};
 
 use crate::{
     digest::SignedStateSummary,
     raft::{
-        Batch, Entry, LogId, Opaque, Payload, PeerNode, RaftMembership, SnapshotMeta, StoredMembership, TypeConfig,
-        Vote,
+        self, Batch, Entry, LeaderId, LogId, Opaque, Payload, PeerNode, RaftMembership, SnapshotMeta, StoredMembership,
+        TypeConfig, Vote,
     },
 };
 
@@ -103,7 +102,7 @@ impl From<LogId> for LogIdRow {
 
 impl From<LogIdRow> for LogId {
     fn from(row: LogIdRow) -> Self {
-        Self::new(CommittedLeaderId::new(row.term, row.node), row.index)
+        raft::log_id(row.term, row.node, row.index)
     }
 }
 
@@ -125,7 +124,7 @@ impl From<Vote> for VoteRow {
 
 impl From<VoteRow> for Vote {
     fn from(row: VoteRow) -> Self {
-        Self { leader_id: LeaderId::new(row.term, row.node), committed: row.committed }
+        Self { leader_id: LeaderId { term: row.term, node_id: row.node }, committed: row.committed }
     }
 }
 
@@ -161,9 +160,12 @@ impl From<&RaftMembership> for MembershipRow {
 
 impl From<MembershipRow> for RaftMembership {
     fn from(row: MembershipRow) -> Self {
-        let voters = row.voters.into_iter().map(|set| set.into_iter().collect()).collect();
+        let voters: Vec<BTreeSet<_>> = row.voters.into_iter().map(|set| set.into_iter().collect()).collect();
         let members = row.members.into_iter().map(|member| (member.node, PeerNode { address: member.address }));
-        Self::new(voters, members.collect::<std::collections::BTreeMap<_, _>>())
+        // A voter that is not listed as a member has no address, and so is never reached.
+        let mut nodes: BTreeMap<_, _> = voters.iter().flatten().map(|voter| (*voter, PeerNode::default())).collect();
+        nodes.extend(members);
+        Self::new(voters, nodes).expect("every voter has a node")
     }
 }
 
@@ -282,32 +284,19 @@ impl From<AppendRow> for AppendEntriesRequest<TypeConfig> {
 pub(crate) enum AppendAnswerRow {
     #[n(0)]
     Success,
-    #[n(1)]
-    PartialSuccess(#[n(0)] Option<LogIdRow>),
+    // Variant 1 was a partial success.
     #[n(2)]
     Conflict,
     #[n(3)]
     HigherVote(#[n(0)] VoteRow),
 }
 
-impl From<AppendEntriesResponse<u64>> for AppendAnswerRow {
-    fn from(answer: AppendEntriesResponse<u64>) -> Self {
+impl From<AppendResult<TypeConfig>> for AppendAnswerRow {
+    fn from(answer: AppendResult<TypeConfig>) -> Self {
         match answer {
-            AppendEntriesResponse::Success => Self::Success,
-            AppendEntriesResponse::PartialSuccess(matching) => Self::PartialSuccess(matching.map(Into::into)),
-            AppendEntriesResponse::Conflict => Self::Conflict,
-            AppendEntriesResponse::HigherVote(vote) => Self::HigherVote(vote.into()),
-        }
-    }
-}
-
-impl From<AppendAnswerRow> for AppendEntriesResponse<u64> {
-    fn from(row: AppendAnswerRow) -> Self {
-        match row {
-            AppendAnswerRow::Success => Self::Success,
-            AppendAnswerRow::PartialSuccess(matching) => Self::PartialSuccess(matching.map(Into::into)),
-            AppendAnswerRow::Conflict => Self::Conflict,
-            AppendAnswerRow::HigherVote(vote) => Self::HigherVote(vote.into()),
+            Ok(_) => Self::Success,
+            Err(AppendError::Conflict { .. }) => Self::Conflict,
+            Err(AppendError::HigherVote(vote)) => Self::HigherVote(vote.into()),
         }
     }
 }
@@ -321,15 +310,15 @@ pub(crate) struct VoteAskRow {
     last: Option<LogIdRow>,
 }
 
-impl From<&VoteRequest<u64>> for VoteAskRow {
-    fn from(request: &VoteRequest<u64>) -> Self {
+impl From<&VoteRequest<TypeConfig>> for VoteAskRow {
+    fn from(request: &VoteRequest<TypeConfig>) -> Self {
         Self { vote: request.vote.into(), last: request.last_log_id.map(Into::into) }
     }
 }
 
-impl From<VoteAskRow> for VoteRequest<u64> {
+impl From<VoteAskRow> for VoteRequest<TypeConfig> {
     fn from(row: VoteAskRow) -> Self {
-        Self { vote: row.vote.into(), last_log_id: row.last.map(Into::into) }
+        Self::new(row.vote.into(), row.last.map(Into::into))
     }
 }
 
@@ -344,13 +333,13 @@ pub(crate) struct VoteAnswerRow {
     last: Option<LogIdRow>,
 }
 
-impl From<VoteResponse<u64>> for VoteAnswerRow {
-    fn from(answer: VoteResponse<u64>) -> Self {
+impl From<VoteResponse<TypeConfig>> for VoteAnswerRow {
+    fn from(answer: VoteResponse<TypeConfig>) -> Self {
         Self { vote: answer.vote.into(), granted: answer.vote_granted, last: answer.last_log_id.map(Into::into) }
     }
 }
 
-impl From<VoteAnswerRow> for VoteResponse<u64> {
+impl From<VoteAnswerRow> for VoteResponse<TypeConfig> {
     fn from(row: VoteAnswerRow) -> Self {
         Self { vote: row.vote.into(), vote_granted: row.granted, last_log_id: row.last.map(Into::into) }
     }
@@ -426,11 +415,7 @@ impl ManifestRow {
     }
 
     pub(crate) fn to_snapshot_meta(&self) -> SnapshotMeta {
-        SnapshotMeta {
-            last_log_id: self.last_log_id(),
-            last_membership: self.membership.clone().into(),
-            snapshot_id: self.snapshot_id.clone(),
-        }
+        SnapshotMeta { last_log_id: self.last_log_id(), last_membership: self.membership.clone().into() }
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
+use openraft::rt::WatchReceiver;
 use strongroom_types::NodeId;
 use tokio::time::timeout;
 
@@ -32,7 +33,7 @@ impl Metastore {
         // Metrics are empty right after a start, until Raft has answered a call.
         self.is_initialized().await?;
         let metrics = self.core().raft.metrics();
-        let metrics = metrics.borrow();
+        let metrics = metrics.borrow_watched();
         let since = metrics.membership_config.log_id().map_or(EntryPosition { term: 0, index: 0 }, |id| {
             EntryPosition { term: id.leader_id.term, index: id.index }
         });
@@ -65,15 +66,14 @@ impl Metastore {
         core.hands_over.store(true, Ordering::Release);
         core.raft.runtime_config().heartbeat(false);
         let mut metrics = core.raft.server_metrics();
-        let followed = metrics.wait_for(|metrics| metrics.current_leader != Some(own));
+        let followed = metrics.wait_until(|metrics| metrics.current_leader != Some(own));
         let followed = timeout(core.lease * LEASES_TO_HAND_OVER, followed).await.is_ok_and(|seen| seen.is_ok());
         core.raft.runtime_config().heartbeat(true);
         core.hands_over.store(false, Ordering::Release);
         followed
     }
 
-    /// Hands over, and starts no election for a while. Each node keeps its election timeout, so the two quickest would
-    /// otherwise take turns for ever.
+    /// Hands over, and starts no election for a while. Two nodes that must not lead could otherwise take turns.
     pub async fn step_down_and_pause_elections(&self) -> bool {
         self.core().suspend_elections_for_leases(LEASES_ASIDE);
         self.transfer_leadership().await

@@ -299,14 +299,12 @@ pub struct RollbackGuard {
 
 #[cfg(test)]
 mod tests {
-    use openraft::CommittedLeaderId;
-
     use super::*;
 
     const NODE: NodeId = NodeId(3);
 
     fn log_id(term: u64, index: u64) -> LogId {
-        LogId::new(CommittedLeaderId::new(term, 1), index)
+        crate::raft::log_id(term, 1, index)
     }
 
     #[test]

@@ -612,7 +612,7 @@ mod tests {
             let value = vec![7; usize::try_from(index).unwrap() % 500];
             let change = insert_change(if index % 3 == 0 { KEY_TABLE.0 } else { 7 }, &index.to_be_bytes(), &value);
             applied.sum.add_row(change.table, &change.key, &value);
-            applied.last = Some(LogId { leader_id: openraft::CommittedLeaderId::new(1, 1), index });
+            applied.last = Some(crate::raft::log_id(1, 1, index));
             live.write_entry_changes(&[change], &applied).unwrap();
             if index == 700 {
                 live.write_checkpoint(&dir.path().join("snapshot")).unwrap();

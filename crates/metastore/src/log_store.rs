@@ -10,6 +10,7 @@
 
 use std::{
     fmt::Debug,
+    io,
     ops::{Bound, RangeBounds},
     path::Path,
     sync::{
@@ -20,7 +21,7 @@ use std::{
 
 use openraft::{
     LogState, OptionalSend, RaftLogReader,
-    storage::{LogFlushed, RaftLogStorage},
+    storage::{IOFlushed, RaftLogStorage},
 };
 use rocksdb::{
     ColumnFamily, DB, DBCompressionType, DBRecoveryMode, Direction, FlushOptions, IteratorMode, Options, ReadOptions,
@@ -33,9 +34,9 @@ use crate::{
     durable,
     encoding::{self, EntryRow, LogIdRow, VoteRow},
     guard::Guard,
-    raft::{Entry, LogId, Payload, StorageError, TypeConfig, Vote},
+    raft::{Entry, LogId, TypeConfig, Vote},
     rocks::base_options,
-    store_error::{StoreError, Tried, is_corruption, raft_log_read_error, raft_log_write_error, run_blocking},
+    store_error::{StoreError, Tried, is_corruption, run_blocking},
     synced::Synced,
 };
 
@@ -270,22 +271,26 @@ impl RaftLogReader<TypeConfig> for LogStore {
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
-    ) -> Result<Vec<Entry>, StorageError> {
+    ) -> io::Result<Vec<Entry>> {
         let (start, end) = to_half_open_range(&range);
-        self.run_blocking_on_log(move |log| log.read_entries(start, end, usize::MAX)).await.map_err(raft_log_read_error)
+        self.run_blocking_on_log(move |log| log.read_entries(start, end, usize::MAX)).await.map_err(io::Error::from)
     }
 
-    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, StorageError> {
+    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
         self.run_blocking_on_log(move |log| log.read_entries(start, end, REPLICATION_BYTES))
             .await
-            .map_err(raft_log_read_error)
+            .map_err(io::Error::from)
+    }
+
+    async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
+        Ok(self.vote()?)
     }
 }
 
 impl RaftLogStorage<TypeConfig> for LogStore {
     type LogReader = Self;
 
-    async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, StorageError> {
+    async fn get_log_state(&mut self) -> io::Result<LogState<TypeConfig>> {
         let tail = *self.log.lock_tail();
         Ok(LogState { last_purged_log_id: tail.purged, last_log_id: tail.last })
     }
@@ -294,24 +299,20 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         self.clone()
     }
 
-    async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError> {
+    async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
         let vote = *vote;
-        self.run_blocking_on_log(move |log| log.save_vote(vote)).await.map_err(raft_log_write_error)
+        self.run_blocking_on_log(move |log| log.save_vote(vote)).await.map_err(io::Error::from)
     }
 
-    async fn read_vote(&mut self) -> Result<Option<Vote>, StorageError> {
-        self.vote().map_err(raft_log_read_error)
+    async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
+        self.log.save_committed(committed).map_err(io::Error::from)
     }
 
-    async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
-        self.log.save_committed(committed).map_err(raft_log_write_error)
+    async fn read_committed(&mut self) -> io::Result<Option<LogId>> {
+        Ok(self.log.read_meta::<LogIdRow>(KEY_COMMITTED)?.map(Into::into))
     }
 
-    async fn read_committed(&mut self) -> Result<Option<LogId>, StorageError> {
-        Ok(self.log.read_meta::<LogIdRow>(KEY_COMMITTED).map_err(raft_log_read_error)?.map(Into::into))
-    }
-
-    async fn append<I>(&mut self, entries: I, callback: LogFlushed<TypeConfig>) -> Result<(), StorageError>
+    async fn append<I>(&mut self, entries: I, callback: IOFlushed<TypeConfig>) -> io::Result<()>
     where
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
@@ -319,30 +320,23 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         let mut forms = Vec::new();
         let mut last = None;
         for entry in entries {
-            if let Payload::Normal(batch) = &entry.payload {
-                batch.logged.mark_logged();
-            }
             last = Some(entry.log_id);
             forms.push((entry.log_id.index, encoding::to_bytes(&EntryRow::from(&entry))));
         }
-        match self.run_blocking_on_log(move |log| log.append(&forms, last)).await {
-            Ok(()) => {
-                callback.log_io_completed(Ok(()));
-                Ok(())
-            }
-            Err(error) => {
-                callback.log_io_completed(Err(std::io::Error::other(error.to_string())));
-                Err(raft_log_write_error(error))
-            }
-        }
+        // Raft reads, sends and applies entries once this returns. Waiting for the sync here keeps the state and the
+        // committed mark from ever being ahead of the log on disk.
+        self.run_blocking_on_log(move |log| log.append(&forms, last)).await?;
+        callback.io_completed(Ok(()));
+        Ok(())
     }
 
-    async fn truncate(&mut self, log_id: LogId) -> Result<(), StorageError> {
-        self.run_blocking_on_log(move |log| log.truncate(log_id.index)).await.map_err(raft_log_write_error)
+    async fn truncate_after(&mut self, last_kept: Option<LogId>) -> io::Result<()> {
+        let from = last_kept.map_or(0, |id| id.index + 1);
+        self.run_blocking_on_log(move |log| log.truncate(from)).await.map_err(io::Error::from)
     }
 
-    async fn purge(&mut self, log_id: LogId) -> Result<(), StorageError> {
-        self.run_blocking_on_log(move |log| log.purge(log_id)).await.map_err(raft_log_write_error)
+    async fn purge(&mut self, log_id: LogId) -> io::Result<()> {
+        self.run_blocking_on_log(move |log| log.purge(log_id)).await.map_err(io::Error::from)
     }
 }
 
@@ -429,8 +423,7 @@ impl Log {
         Ok(())
     }
 
-    /// openraft 0.9 purges as soon as it has *asked* for a snapshot to be installed. So a received snapshot is made
-    /// durable before openraft is told of it; this check enforces that order.
+    /// A purged entry that no durable snapshot holds would be lost to this node, so the log does not rely on Raft here.
     fn check_snapshot_covers(&self, upto: LogId) -> Result<(), StoreError> {
         let Some(durable) = self.durable_snapshot.as_ref().map(|durable| *durable.borrow()) else { return Ok(()) };
         if durable >= Some(upto) {

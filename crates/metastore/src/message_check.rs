@@ -60,7 +60,11 @@ impl Core {
             }
         }
         let said = request.prev_log_id.into_iter().chain(request.entries.iter().map(|entry| entry.log_id));
-        match self.log.first_conflict_with_committed(said.collect(), self.state.last_applied()).await? {
+        self.check_no_rewrite(said.collect()).await
+    }
+
+    async fn check_no_rewrite(&self, said: Vec<LogId>) -> Result<(), BadMessage> {
+        match self.log.first_conflict_with_committed(said, self.state.last_applied()).await? {
             Some(said) => Err(BadMessage::Rewritten { index: said.index, said: said.to_string() }),
             None => Ok(()),
         }
@@ -136,6 +140,13 @@ impl Core {
         checked.map_err(|why| BadMessage::Forked { why })
     }
 
+    /// Checks that a snapshot's last entry is of no later term than its sender's, and replaces no committed entry.
+    /// openraft panics at either.
+    pub(crate) async fn validate_snapshot_position(&self, vote: &Vote, last: Option<LogId>) -> Result<(), BadMessage> {
+        check_not_after_leader(vote, last)?;
+        self.check_no_rewrite(last.into_iter().collect()).await
+    }
+
     /// Validates the vote of a node that claims to be the leader.
     pub(crate) fn validate_leader_vote(&self, vote: &Vote) -> Result<(), BadMessage> {
         if !vote.committed {
@@ -145,7 +156,7 @@ impl Core {
     }
 
     /// Validates a RequestVote request.
-    pub(crate) fn validate_vote_request(&self, request: &VoteRequest<u64>) -> Result<(), BadMessage> {
+    pub(crate) fn validate_vote_request(&self, request: &VoteRequest<TypeConfig>) -> Result<(), BadMessage> {
         if request.vote.committed {
             return Err(BadMessage::Vote);
         }
@@ -172,9 +183,13 @@ fn check_entry_order(request: &AppendEntriesRequest<TypeConfig>) -> Result<(), B
         }
         before = Some(after);
     }
-    match before.max(request.leader_commit) {
-        Some(last) if last.leader_id > request.vote.leader_id => {
-            Err(BadMessage::Order { before: request.vote.to_string(), after: last.to_string() })
+    check_not_after_leader(&request.vote, before.max(request.leader_commit))
+}
+
+fn check_not_after_leader(vote: &Vote, last: Option<LogId>) -> Result<(), BadMessage> {
+    match last {
+        Some(last) if last.leader_id > vote.leader_id => {
+            Err(BadMessage::Order { before: vote.to_string(), after: last.to_string() })
         }
         Some(_) | None => Ok(()),
     }

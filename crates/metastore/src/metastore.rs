@@ -14,8 +14,9 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use openraft::{
     ChangeMembers, ServerState,
-    error::{ChangeMembershipError, ClientWriteError, Fatal, InitializeError, RaftError},
+    errors::{ChangeMembershipError, ClientWriteError, InitializeError, RaftError},
     raft::ClientWriteResponse,
+    rt::WatchReceiver,
 };
 use strongroom_proto::peer::ProposeRequest;
 use strongroom_types::{ErrorKind, NodeId, ThreadSafe, msg};
@@ -27,7 +28,7 @@ use tokio::{
 use crate::{
     applier::{Applier, Members},
     config::MetastoreConfig,
-    core::Core,
+    core::{Core, time_since_quorum_ack},
     digest::StateDigest,
     durable::{self, FormatError},
     encoding::{self, OpaquesRow},
@@ -38,7 +39,7 @@ use crate::{
     network::{Network, PeerChannels},
     proposer::{Committed, ProposeError, Proposer},
     purges,
-    raft::{Opaque, PeerNode, Raft},
+    raft::{LogId, Opaque, PeerNode, Raft},
     reader::{Ask, ReadError, Reader},
     signing::{Signing, StateSigners},
     state_machine::StateMachine,
@@ -154,7 +155,7 @@ struct Inner {
 }
 
 impl Drop for Inner {
-    /// openraft does not stop by being dropped.
+    /// The tasks of this node hold handles of Raft until it stops, so it must be told to.
     fn drop(&mut self) {
         self.core.signing.stop();
         if !self.core.stopping.swap(true, Ordering::AcqRel) {
@@ -191,7 +192,7 @@ impl Metastore {
         let (guard, state, log) = opened.map_err(|error| StoreError::TaskDied(error.to_string()))??;
         let transfers = Transfers::default();
         let led = Led::starting_now();
-        let network = Network::new(node, Arc::clone(&channels), transfers.clone(), led.clone());
+        let network = Network::new(Arc::clone(&channels), transfers.clone(), led.clone(), config.timing.election_max);
         let is_before =
             log.last_log_id().max(state.last_applied()).map_or(0, |last| last.leader_id.term) < config.first_term;
         raft_config.enable_elect &= !is_before;
@@ -269,9 +270,7 @@ impl Metastore {
         match self.core().raft.initialize(voters.collect::<BTreeMap<_, _>>()).await {
             Ok(()) => Ok(()),
             Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Err(ChangeError::AlreadyInitialized),
-            Err(RaftError::APIError(InitializeError::NotInMembers(error))) => {
-                Err(ChangeError::Refused(error.to_string()))
-            }
+            Err(RaftError::APIError(error)) => Err(ChangeError::Refused(error.to_string())),
             Err(RaftError::Fatal(fatal)) => Err(ChangeError::Unknown(fatal.to_string())),
         }
     }
@@ -298,9 +297,9 @@ impl Metastore {
     }
 
     /// Replaces the voter set with current learners or voters; outgoing voters become learners. Takes two entries
-    /// (joint consensus), the first of which needs a majority of both sets.
+    /// (joint consensus), the first of which needs a majority of both sets; or one, if all their majorities overlap.
     ///
-    /// openraft 0.9 lets a leader without a vote go on leading. Ours must not, since only voters hold the keys. So it
+    /// openraft lets a leader without a vote go on leading. Ours must not, since only voters hold the keys. So it
     /// stops taking commands and sending heartbeats, and the voters elect a new leader within an election timeout.
     /// Leader only.
     pub async fn change_voters(&self, voters: BTreeSet<NodeId>) -> Result<u64, ChangeError> {
@@ -322,18 +321,24 @@ impl Metastore {
             RaftError::APIError(ClientWriteError::ForwardToLeader(forward)) => {
                 ChangeError::NotLeader { leader: forward.leader_id.map(NodeId) }
             }
-            RaftError::APIError(ClientWriteError::ChangeMembershipError(error)) => match error {
-                ChangeMembershipError::InProgress(_) => ChangeError::InProgress,
-                ChangeMembershipError::EmptyMembership(_) | ChangeMembershipError::LearnerNotFound(_) => {
-                    ChangeError::Refused(error.to_string())
-                }
-            },
+            RaftError::APIError(
+                ClientWriteError::ChangeMembershipError(
+                    ChangeMembershipError::InProgress(_) | ChangeMembershipError::UncommittedLeaderLog(_),
+                )
+                | ClientWriteError::PreconditionFailed(_),
+            ) => ChangeError::InProgress,
+            RaftError::APIError(ClientWriteError::ChangeMembershipError(error)) => {
+                ChangeError::Refused(error.to_string())
+            }
+            RaftError::APIError(error @ ClientWriteError::LogEntryDiscarded(_)) => {
+                ChangeError::Unknown(error.to_string())
+            }
             RaftError::Fatal(fatal) => ChangeError::Unknown(fatal.to_string()),
         })?;
         // Raft replies before it publishes the change in its metrics. Wait for that, so that the next call sees the new
         // members.
         let mut metrics = self.core().raft.metrics();
-        let published = metrics.wait_for(|metrics| *metrics.membership_config.log_id() >= Some(changed));
+        let published = metrics.wait_until(|metrics| *metrics.membership_config.log_id() >= Some(changed));
         match timeout(self.core().propose_timeout, published).await {
             Ok(Ok(_)) => Ok(changed.index),
             Ok(Err(_)) | Err(_) => Err(ChangeError::Unknown("it was committed, and the node stops".to_owned())),
@@ -403,9 +408,11 @@ impl Metastore {
 
     #[must_use]
     pub fn metrics(&self) -> MetastoreMetrics {
+        // Raft learns that an entry is applied only after the proposer has its outcome, so the state is asked.
+        let applied = self.core().state.last_applied();
         let metrics = self.core().raft.metrics();
-        let metrics = metrics.borrow();
-        let index = |id: &Option<openraft::LogId<u64>>| id.map_or(0, |id| id.index);
+        let metrics = metrics.borrow_watched();
+        let index = |id: &Option<LogId>| id.map_or(0, |id| id.index);
         MetastoreMetrics {
             leader: metrics.current_leader.map(NodeId),
             term: metrics.current_term,
@@ -417,12 +424,13 @@ impl Metastore {
                 ServerState::Shutdown => RaftRole::Stopped,
             },
             last_log_index: metrics.last_log_index.unwrap_or(0),
-            last_applied: index(&metrics.last_applied),
-            last_applied_term: metrics.last_applied.map_or(0, |id| id.leader_id.term),
+            last_applied: index(&applied),
+            last_applied_term: applied.map_or(0, |id| id.leader_id.term),
             snapshot_index: index(&metrics.snapshot),
             purged_index: index(&metrics.purged),
             members: Members::from(metrics.membership_config.membership()),
-            quorum_age_ms: metrics.millis_since_quorum_ack,
+            quorum_age_ms: time_since_quorum_ack(&metrics)
+                .map(|age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX)),
             replicated: metrics.replication.iter().flatten().map(|(node, id)| (NodeId(*node), index(id))).collect(),
         }
     }
@@ -517,7 +525,7 @@ impl Folders {
 /// before the restore, and could revive their group.
 async fn enable_elections_from_term(raft: Raft, term: u64) {
     let mut metrics = raft.data_metrics();
-    if metrics.wait_for(|metrics| metrics.last_log.is_some_and(|last| last.leader_id.term >= term)).await.is_ok() {
+    if metrics.wait_until(|metrics| metrics.last_log.is_some_and(|last| last.leader_id.term >= term)).await.is_ok() {
         raft.runtime_config().elect(true);
     }
 }
@@ -530,12 +538,11 @@ async fn watch_for_fatal_end_or_lost_vote(core: Arc<Core>) {
     let reason = loop {
         {
             let metrics = metrics.borrow_and_update();
-            match &metrics.running_state {
-                Err(Fatal::Stopped) => return,
-                Err(fatal) => break fatal.to_string(),
-                Ok(()) => {}
+            // Raft also reports a plain stop if it finds the task that applies entries gone before it learns why.
+            if let Err(fatal) = &metrics.running_state {
+                break fatal.to_string();
             }
-            if metrics.millis_since_quorum_ack.is_some_and(|since| Duration::from_millis(since) < core.lease) {
+            if time_since_quorum_ack(&metrics).is_some_and(|since| since < core.lease) {
                 core.led.record_leader_contact();
             }
             let membership = &metrics.membership_config;

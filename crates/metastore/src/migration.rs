@@ -7,7 +7,6 @@
 use std::{collections::BTreeMap, ops::RangeInclusive, path::Path, sync::Arc};
 
 use bytes::Bytes;
-use openraft::CommittedLeaderId;
 use strongroom_custody::organisation::restore::TERMS_LEFT_OUT;
 use strongroom_types::{
     NodeId,
@@ -23,7 +22,7 @@ use crate::{
     log_store::{LogStore, WholeLog},
     metastore::{Folders, OpenError},
     offline::LogEnd,
-    raft::{LogId, Payload},
+    raft::{self, LogId, Payload},
     state_machine,
     store_error::StoreError,
 };
@@ -137,7 +136,7 @@ impl OldReplica {
 
     fn write_state(&self, Changes(changes): &Changes, to: &Live) -> Result<LogId, StoreError> {
         let term = self.last_applied().map_or(0, |applied| applied.term) + TERMS_LEFT_OUT;
-        let last = LogId::new(CommittedLeaderId::new(term, self.last_leader().0), self.applied.index() + 1);
+        let last = raft::log_id(term, self.last_leader().0, self.applied.index() + 1);
         let mut sum = to.copy_rows_from_checkpoint(self.state.live.path())?;
         let rows = self.state.rows();
         let mut all = Vec::new();

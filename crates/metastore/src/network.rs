@@ -2,26 +2,27 @@
 //!
 //! The node implements [`PeerChannels`], and so decides how to connect and with which certificates.
 //!
-//! Raft times an append out after one heartbeat, and then retries. Between districts a large append takes longer, and
-//! would never arrive if each retry started over. So it continues in the background, and the next attempt waits for it
-//! and sends only the remaining entries.
-
-#![expect(clippy::result_large_err, reason = "openraft's traits name these errors")]
+//! Raft waits for each call until it ends, and makes no other of its kind to that member meanwhile. So every call here
+//! has a timeout.
 
 use std::{error::Error, future::Future, io, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use openraft::{
-    RPCTypes, RaftNetwork, RaftNetworkFactory, Snapshot,
-    error::{Fatal, NetworkError, RPCError, RaftError, ReplicationClosed, StreamingError, Timeout, Unreachable},
+    RaftNetworkFactory, RaftNetworkV2, StorageError,
+    errors::{ErrorSource, RPCError, ReplicationClosed, StreamingError, Unreachable},
     network::{Backoff, RPCOption},
-    raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse},
+    raft::{AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, VoteRequest, VoteResponse},
 };
 use strongroom_proto::peer::{
     self, InstallSnapshotRequest, install_snapshot_request::Part, meta_service_client::MetaServiceClient,
 };
 use strongroom_types::{NodeId, limits};
-use tokio::{io::AsyncReadExt, sync::mpsc, task::JoinSet, time::Instant};
+use tokio::{
+    io::AsyncReadExt,
+    sync::mpsc,
+    time::{Instant, timeout},
+};
 use tonic::{Code, transport::Channel};
 
 use crate::{
@@ -29,7 +30,7 @@ use crate::{
         self, AppendAnswerRow, AppendRow, ManifestRow, SnapshotAnswerRow, SnapshotHeaderRow, VoteAnswerRow, VoteAskRow,
     },
     led::Led,
-    raft::{LogId, Opaque, PeerNode, StorageIoError, TypeConfig, Vote},
+    raft::{Opaque, PeerNode, Snapshot, TypeConfig, Vote},
     snapshot::SnapshotFolder,
     store_error::run_blocking,
     transfers::Transfers,
@@ -74,22 +75,24 @@ const SNAPSHOT_QUEUE: usize = 4;
 const UNSIGNED_PAUSE: Duration = Duration::from_secs(5);
 /// Backoff for an unreachable peer.
 const RETRY_AFTER: Duration = Duration::from_millis(200);
-/// An append of more than this can take longer than a heartbeat, when it goes to all members over a slow line.
+/// An append of more than this can take longer than a lease, when it goes to all members over a slow line.
 const LARGE_APPEND_BYTES: usize = 4 << 10;
 /// Timeout of a large append.
 const LARGE_APPEND_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Makes a [`Peer`] for each member.
+#[derive(Clone)]
 pub(crate) struct Network {
-    node: NodeId,
     channels: Arc<dyn PeerChannels>,
     transfers: Transfers,
     led: Led,
+    /// The timeout of a vote, a heartbeat or a small append. A later answer would not renew the leader's lease.
+    lease: Duration,
 }
 
 impl Network {
-    pub(crate) fn new(node: NodeId, channels: Arc<dyn PeerChannels>, transfers: Transfers, led: Led) -> Self {
-        Self { node, channels, transfers, led }
+    pub(crate) fn new(channels: Arc<dyn PeerChannels>, transfers: Transfers, led: Led, lease: Duration) -> Self {
+        Self { channels, transfers, led, lease }
     }
 }
 
@@ -97,84 +100,73 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Peer;
 
     async fn new_client(&mut self, target: u64, node: &PeerNode) -> Peer {
-        Peer {
-            node: self.node,
-            target: NodeId(target),
-            address: node.address.clone(),
-            channels: Arc::clone(&self.channels),
-            transfers: self.transfers.clone(),
-            led: self.led.clone(),
-            large: JoinSet::new(),
-            arrived: None,
-        }
+        Peer { network: self.clone(), target: NodeId(target), address: node.address.clone() }
     }
 }
 
 /// One other member.
 pub(crate) struct Peer {
-    node: NodeId,
+    network: Network,
     target: NodeId,
     address: String,
-    channels: Arc<dyn PeerChannels>,
-    transfers: Transfers,
-    led: Led,
-    /// The large append in flight, at most one, with its last entry.
-    large: JoinSet<(Option<LogId>, Appended)>,
-    /// The last entry of the newest large append that the peer accepted.
-    arrived: Option<LogId>,
 }
 
-type RaftRpcError = RPCError<u64, PeerNode, RaftError<u64>>;
-type Appended = Result<AppendEntriesResponse<u64>, RaftRpcError>;
+impl RaftNetworkV2<TypeConfig> for Peer {
+    type SnapshotData = Arc<SnapshotFolder>;
 
-impl RaftNetwork<TypeConfig> for Peer {
     async fn append_entries(
         &mut self,
-        mut request: AppendEntriesRequest<TypeConfig>,
+        request: AppendEntriesRequest<TypeConfig>,
         _: RPCOption,
-    ) -> Result<AppendEntriesResponse<u64>, RaftRpcError> {
-        let left_out = self.drop_delivered_entries(&mut request).await;
-        let answer = self.send_append(&request).await?;
-        if left_out > 0 && matches!(answer, AppendEntriesResponse::Conflict) {
-            // Raft would apply the conflict to its original request, which began at an earlier entry.
-            self.arrived = None;
-            return Err(garbled_response_error(io::Error::other("the node lacks entries that it had taken")));
+    ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
+        let request_cbor = Bytes::from(encoding::to_bytes(&AppendRow::from(&request)));
+        let within = if request_cbor.len() > LARGE_APPEND_BYTES { LARGE_APPEND_DEADLINE } else { self.network.lease };
+        let mut client = self.client()?;
+        let answer = timeout(within, client.append(peer::AppendRequest { request_cbor })).await;
+        let form = answer.map_err(to_unreachable)?.map_err(to_unreachable)?.into_inner().response_cbor;
+        match encoding::from_bytes("an answer to append", &form).map_err(to_unreachable)? {
+            AppendAnswerRow::Success => Ok(Ok(request.last_log_id())),
+            AppendAnswerRow::Conflict => {
+                let impossible = || Unreachable::from_string("the start of the log conflicts with nothing");
+                Ok(Err(AppendError::Conflict { log_id: request.prev_log_id.ok_or_else(impossible)?, hint: None }))
+            }
+            AppendAnswerRow::HigherVote(higher) => {
+                self.network.led.check_term_not_far_ahead(request.vote, higher.into()).map_err(to_unreachable)?;
+                Ok(Err(AppendError::HigherVote(higher.into())))
+            }
         }
-        if let AppendEntriesResponse::HigherVote(higher) = &answer {
-            self.led.check_term_not_far_ahead(request.vote, *higher).map_err(unreachable_error)?;
-        }
-        Ok(answer)
     }
 
-    async fn vote(&mut self, request: VoteRequest<u64>, _: RPCOption) -> Result<VoteResponse<u64>, RaftRpcError> {
+    async fn vote(
+        &mut self,
+        request: VoteRequest<TypeConfig>,
+        _: RPCOption,
+    ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
         let request_cbor = Bytes::from(encoding::to_bytes(&VoteAskRow::from(&request)));
-        let answer = self.client().map_err(unreachable_error)?.vote(peer::VoteRequest { request_cbor }).await;
-        let form = answer.map_err(unreachable_error)?.into_inner().response_cbor;
-        let row = encoding::from_bytes::<VoteAnswerRow>("an answer to vote", &form).map_err(garbled_response_error)?;
+        let mut client = self.client()?;
+        let answer = timeout(self.network.lease, client.vote(peer::VoteRequest { request_cbor })).await;
+        let form = answer.map_err(to_unreachable)?.map_err(to_unreachable)?.into_inner().response_cbor;
+        let row = encoding::from_bytes::<VoteAnswerRow>("an answer to vote", &form).map_err(to_unreachable)?;
         let answer = VoteResponse::from(row);
-        self.led.check_term_not_far_ahead(request.vote, answer.vote).map_err(unreachable_error)?;
+        self.network.led.check_term_not_far_ahead(request.vote, answer.vote).map_err(to_unreachable)?;
         Ok(answer)
     }
 
     async fn full_snapshot(
         &mut self,
         vote: Vote,
-        snapshot: Snapshot<TypeConfig>,
+        snapshot: Snapshot,
         cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
         _: RPCOption,
-    ) -> Result<SnapshotResponse<u64>, StreamingError<TypeConfig, Fatal<u64>>> {
-        let Some(folder) = snapshot.snapshot.folder else {
-            let absent = io::Error::other("the snapshot has no folder");
-            return Err(StreamingError::StorageError(StorageIoError::read_snapshot(None, &absent).into()));
-        };
-        let _under_way = self.transfers.register_transfer(snapshot.meta.last_log_id.map_or(0, |id| id.index));
+    ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
+        let folder = snapshot.snapshot;
+        let _under_way = self.network.transfers.register_transfer(snapshot.meta.last_log_id.map_or(0, |id| id.index));
 
         let sent = async {
             let Some(proof) = folder.majority_proof().cloned() else {
                 tracing::warn!(peer_id = %self.target, "a node needs a snapshot, and most voters have not signed one yet");
                 tokio::time::sleep(UNSIGNED_PAUSE).await;
-                let unsigned = io::Error::other("most voters have not signed a snapshot yet");
-                return Err(StreamingError::Unreachable(Unreachable::new(&unsigned)));
+                return Err(Unreachable::from_string("most voters have not signed a snapshot yet").into());
             };
             self.send_snapshot(vote, folder, proof).await
         };
@@ -184,58 +176,14 @@ impl RaftNetwork<TypeConfig> for Peer {
         }
     }
 
-    fn backoff(&self) -> Backoff {
-        Backoff::new(std::iter::repeat(RETRY_AFTER))
+    fn backoff(&self) -> Option<Backoff> {
+        Some(Backoff::new(std::iter::repeat(RETRY_AFTER)))
     }
 }
 
 impl Peer {
-    fn client(&self) -> Result<MetaServiceClient, ChannelError> {
-        meta_service_client(&*self.channels, self.target, &self.address)
-    }
-
-    /// Removes the entries that an earlier attempt has delivered from a request, and returns their count.
-    async fn drop_delivered_entries(&mut self, request: &mut AppendEntriesRequest<TypeConfig>) -> usize {
-        if !request.entries.is_empty() {
-            // Discard the earlier attempt's response: Raft gets the response to this request.
-            self.wait_for_large_append().await;
-        }
-        let Some(last) = request.entries.iter().position(|entry| Some(entry.log_id) == self.arrived) else { return 0 };
-        request.prev_log_id = self.arrived;
-        request.entries.drain(..=last).count()
-    }
-
-    async fn send_append(&mut self, request: &AppendEntriesRequest<TypeConfig>) -> Appended {
-        let request_cbor = Bytes::from(encoding::to_bytes(&AppendRow::from(request)));
-        let is_large = request_cbor.len() > LARGE_APPEND_BYTES;
-        let mut client = self.client().map_err(unreachable_error)?;
-        let sent = async move {
-            let answer = client.append(peer::AppendRequest { request_cbor }).await;
-            let form = answer.map_err(unreachable_error)?.into_inner().response_cbor;
-            let row = encoding::from_bytes::<AppendAnswerRow>("an answer to append", &form)
-                .map_err(garbled_response_error)?;
-            Ok(AppendEntriesResponse::from(row))
-        };
-        if !is_large {
-            return sent.await;
-        }
-        let last = request.entries.last().map(|entry| entry.log_id);
-        self.large.spawn(async move {
-            match tokio::time::timeout(LARGE_APPEND_DEADLINE, sent).await {
-                Ok(answer) => (last, answer),
-                Err(late) => (last, Err(unreachable_error(late))),
-            }
-        });
-        self.wait_for_large_append().await.ok_or_else(|| unreachable_error(io::Error::other("this node stops")))?
-    }
-
-    /// Waits for the large append in flight. The append continues if this wait is cancelled.
-    async fn wait_for_large_append(&mut self) -> Option<Appended> {
-        let (last, answer) = self.large.join_next().await?.ok()?;
-        if matches!(answer, Ok(AppendEntriesResponse::Success)) {
-            self.arrived = last;
-        }
-        Some(answer)
+    fn client(&self) -> Result<MetaServiceClient, Unreachable<TypeConfig>> {
+        meta_service_client(&*self.network.channels, self.target, &self.address).map_err(to_unreachable)
     }
 
     async fn send_snapshot(
@@ -243,25 +191,20 @@ impl Peer {
         vote: Vote,
         folder: Arc<SnapshotFolder>,
         proof: Opaque,
-    ) -> Result<SnapshotResponse<u64>, StreamingError<TypeConfig, Fatal<u64>>> {
-        let mut client = self.client().map_err(|error| StreamingError::Unreachable(Unreachable::new(&error)))?;
+    ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
+        let mut client = self.client()?;
         let (parts, mut queue) = mpsc::channel(SNAPSHOT_QUEUE);
         let stream = futures::stream::poll_fn(move |context| queue.poll_recv(context));
         let feed = Feed { parts, client: client.clone(), piece_bytes: PIECE_BYTES_MIN };
         let failure = async {
-            let timeout = match stream_snapshot_parts(vote, &folder, proof, feed).await {
-                Err(error) => return StreamingError::StorageError(StorageIoError::read_snapshot(None, &error).into()),
+            let patience = match stream_snapshot_parts(vote, &folder, proof, feed).await {
+                Err(error) => return to_snapshot_read_error(error),
                 Ok(true) => install_timeout(folder.manifest()),
                 // If the call has ended early, its answer is about to come.
                 Ok(false) => SNAPSHOT_BASE,
             };
-            tokio::time::sleep(timeout).await;
-            StreamingError::Timeout(Timeout {
-                action: RPCTypes::InstallSnapshot,
-                id: self.node.0,
-                target: self.target.0,
-                timeout,
-            })
+            tokio::time::sleep(patience).await;
+            Unreachable::from_string("the snapshot was not answered in time").into()
         };
         let answer = tokio::select! {
             answer = client.install_snapshot(stream) => answer,
@@ -273,23 +216,20 @@ impl Peer {
                 if status.code() == Code::DataLoss {
                     verify_local_snapshot(folder).await?;
                 }
-                return Err(StreamingError::Unreachable(Unreachable::new(&status)));
+                return Err(to_unreachable(status).into());
             }
         };
         let row = encoding::from_bytes::<SnapshotAnswerRow>("an answer to a snapshot", &form);
-        let said = row.map_err(|error| StreamingError::Network(NetworkError::new(&error)))?.vote.into();
-        self.led
-            .check_term_not_far_ahead(vote, said)
-            .map_err(|doubt| StreamingError::Unreachable(Unreachable::new(&doubt)))?;
+        let said = row.map_err(to_unreachable)?.vote.into();
+        self.network.led.check_term_not_far_ahead(vote, said).map_err(to_unreachable)?;
         Ok(SnapshotResponse::new(said))
     }
 }
 
 /// Verifies the local snapshot after a peer reported a mismatch with the manifest. If its files are damaged, so are the
 /// live SST files that they are hard links to: this node then stops instead of resending them for ever.
-async fn verify_local_snapshot(folder: Arc<SnapshotFolder>) -> Result<(), StreamingError<TypeConfig, Fatal<u64>>> {
-    let verified = run_blocking(move || folder.verify()).await;
-    verified.map_err(|error| StreamingError::StorageError(StorageIoError::read_snapshot(None, &error).into()))
+async fn verify_local_snapshot(folder: Arc<SnapshotFolder>) -> Result<(), StreamingError<TypeConfig>> {
+    run_blocking(move || folder.verify()).await.map_err(to_snapshot_read_error)
 }
 
 /// The queue of a snapshot's call, filled no faster than the line takes it.
@@ -310,7 +250,7 @@ impl Feed {
             let _ = self.client.ping(peer::PingRequest::default()).await;
             Some(())
         };
-        let is_sent = tokio::time::timeout(SNAPSHOT_BASE, sent).await == Ok(Some(()));
+        let is_sent = timeout(SNAPSHOT_BASE, sent).await == Ok(Some(()));
         if began.elapsed() > PIECE_TAKES {
             self.piece_bytes = (self.piece_bytes / 2).max(PIECE_BYTES_MIN);
         } else if is_full {
@@ -357,10 +297,12 @@ fn install_timeout(manifest: &ManifestRow) -> Duration {
     SNAPSHOT_BASE.saturating_add(SNAPSHOT_PER_MEBIBYTE.saturating_mul(mebibytes))
 }
 
-fn unreachable_error<E: Error + 'static>(error: E) -> RaftRpcError {
-    RPCError::Unreachable(Unreachable::new(&error))
+/// Raft takes the message as lost, and tries again after [`RETRY_AFTER`].
+fn to_unreachable<E: Error + 'static>(error: E) -> Unreachable<TypeConfig> {
+    Unreachable::new(&error)
 }
 
-fn garbled_response_error<E: Error + 'static>(error: E) -> RaftRpcError {
-    RPCError::Network(NetworkError::new(&error))
+/// Raft stops this node.
+fn to_snapshot_read_error<E: Error + 'static>(error: E) -> StreamingError<TypeConfig> {
+    StorageError::<TypeConfig>::read_snapshot(None, ErrorSource::from_error(&error)).into()
 }

@@ -6,7 +6,6 @@
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
 use bytes::Bytes;
-use openraft::CommittedLeaderId;
 use strongroom_types::{
     NodeId,
     rows::{Overlay, Rows},
@@ -18,7 +17,7 @@ use crate::{
     guard,
     log_store::LogStore,
     metastore::{Folders, OpenError},
-    raft::{Batch, Entry, LogId, Opaque, Payload, PeerNode, RaftMembership, Vote},
+    raft::{self, Batch, Entry, LogId, Opaque, Payload, PeerNode, RaftMembership, Vote},
     state_machine::StateMachine,
     store_error::StoreError,
 };
@@ -128,10 +127,10 @@ impl Replica {
         if end != Some(group.after) {
             return Err(StoreError::NotAtEnd { expected: group.after.index, found: end.map_or(0, |end| end.index) });
         }
-        let at = |index| LogId::new(CommittedLeaderId::new(group.term, self.node.0), index);
+        let at = |index| raft::log_id(group.term, self.node.0, index);
         let first = group.after.index + 1;
         let peers = BTreeMap::from([(self.node.0, PeerNode { address: group.address })]);
-        let members = RaftMembership::new(vec![[self.node.0].into()], peers);
+        let members = RaftMembership::from(peers);
         let batch = Batch::new(vec![Opaque(group.command)]);
         let entries = [
             Entry { log_id: at(first), payload: Payload::Membership(members) },

@@ -1,6 +1,6 @@
 //! Batches proposed commands into few log entries.
 //!
-//! In openraft 0.9 each entry costs an fsync on every replica, so one task collects queued commands into a batch and
+//! Each entry costs an fsync on every replica, so one task collects queued commands into a batch and
 //! keeps a few batches in flight. Batches that other nodes forward to the leader join the same queue and share its
 //! entries; they are never forwarded again. Each command is answered by its deadline. A command with an unknown outcome
 //! is never proposed twice: it gets [`ProposeError::Unknown`], and the caller retries with the same idempotency key.

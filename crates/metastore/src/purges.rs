@@ -15,10 +15,11 @@ use std::{
     time::Duration,
 };
 
+use openraft::rt::WatchReceiver;
 use strongroom_types::{NodeId, limits};
 use tokio::time::{Instant, timeout};
 
-use crate::{config::FreeBytes, core::Core};
+use crate::{config::FreeBytes, core::Core, raft::LogId};
 
 /// Polling interval while Raft's metrics do not change.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -108,7 +109,7 @@ pub(crate) async fn run_log_purger(core: Arc<Core>, time: Duration, bytes_max: u
     let mut metrics = core.raft.data_metrics();
     let mut kept = Kept::new(time, bytes_max, current_log_position(&core));
     let mut purged = 0;
-    while core.raft.metrics().borrow().running_state.is_ok() {
+    while core.raft.metrics().borrow_watched().running_state.is_ok() {
         metrics.borrow_and_update();
         let through = kept.update_purgeable_index(current_purge_inputs(&core, free_bytes()));
         if through > purged {
@@ -130,8 +131,8 @@ fn current_log_position(core: &Core) -> Mark {
 
 fn current_purge_inputs(core: &Core, free_bytes: u64) -> Look {
     // Clone: Raft blocks while its metrics are borrowed, and the code below takes locks.
-    let raft = core.raft.metrics().borrow().clone();
-    let index = |id: &Option<openraft::LogId<u64>>| id.map_or(0, |id| id.index);
+    let raft = core.raft.metrics().borrow_watched().clone();
+    let index = |id: &Option<LogId>| id.map_or(0, |id| id.index);
     Look {
         mark: current_log_position(core),
         snapshot_index: index(&raft.snapshot).min(core.state.snapshots().signed_index()),

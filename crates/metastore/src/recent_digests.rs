@@ -35,18 +35,15 @@ impl RecentDigests {
 
 #[cfg(test)]
 mod tests {
-    use openraft::CommittedLeaderId;
-
     use super::*;
-    use crate::raft::LogId;
+    use crate::raft;
 
     #[test]
     fn only_the_latest_digests_are_remembered_and_none_of_before_the_first_entry() {
         let mut recent = RecentDigests::default();
         recent.push(&Applied::default());
         assert_eq!(recent.digest_at(0), None);
-        let after =
-            |index| Applied { last: Some(LogId::new(CommittedLeaderId::new(1, 1), index)), ..Applied::default() };
+        let after = |index| Applied { last: Some(raft::log_id(1, 1, index)), ..Applied::default() };
         let last = u64::try_from(REMEMBERED).unwrap();
         (0..last).for_each(|index| recent.push(&after(index)));
         assert_eq!(recent.digest_at(0), Some(after(0).digest()));

@@ -407,7 +407,7 @@ pub(crate) struct Received {
 
 /// The id and proof that came with a received snapshot.
 struct Came {
-    /// Preserved, since Raft identifies the snapshot by it.
+    /// Preserved, so that the logs of both nodes name the snapshot alike.
     snapshot_id: String,
     proof: Option<Opaque>,
 }
@@ -500,7 +500,8 @@ fn parse_snapshot_number(name: &str) -> Option<u64> {
 }
 
 fn build_manifest(applied: &Applied, number: u64, files: Vec<FileRow>) -> ManifestRow {
-    let position = applied.last.map_or_else(|| "none".to_owned(), |id| id.to_string());
+    let name = |id: LogId| format!("T{}-N{}-{}", id.leader_id.term, id.leader_id.node_id, id.index);
+    let position = applied.last.map_or_else(|| "none".to_owned(), name);
     ManifestRow {
         snapshot_id: format!("{position}-{number}"),
         last: applied.last.map(Into::into),

@@ -11,13 +11,18 @@
 //! ```
 
 use std::{
+    io,
     path::{Path, PathBuf},
     sync::{Arc, Mutex, OnceLock, PoisonError, RwLock},
     time::{Duration, Instant},
 };
 
 use bytes::Bytes;
-use openraft::{OptionalSend, RaftSnapshotBuilder, Snapshot, storage::RaftStateMachine};
+use futures::{Stream, TryStreamExt};
+use openraft::{
+    OptionalSend, RaftSnapshotBuilder,
+    storage::{EntryResponder, RaftStateMachine},
+};
 use strongroom_engine::read_cache::ReadCache;
 use strongroom_types::{
     NodeId,
@@ -30,13 +35,11 @@ use crate::{
     digest::StateDigest,
     durable,
     live::{Applied, Change, Live, StateView},
-    raft::{
-        Entry, LogId, Opaque, Outcomes, Payload, SnapshotData, SnapshotMeta, StorageError, StoredMembership, TypeConfig,
-    },
+    raft::{Entry, LogId, Opaque, Outcomes, Payload, Snapshot, SnapshotMeta, StoredMembership, TypeConfig},
     recent_digests::RecentDigests,
     signing::{Collected, Signing},
     snapshot::{SnapshotFolder, Snapshots},
-    store_error::{StoreError, run_blocking, snapshot_write_error, state_write_error},
+    store_error::{StoreError, run_blocking},
 };
 
 const POINTER_FILE: &str = "CURRENT";
@@ -128,12 +131,17 @@ impl StateMachine {
         Ok(last)
     }
 
+    /// Applies the next entry of the log. It blocks.
+    pub(crate) fn apply_entry(&self, entry: Entry) -> Result<Outcomes, StoreError> {
+        self.state.apply(entry)
+    }
+
     pub(crate) fn view(&self) -> StateView {
         StateView { live: self.state.live() }
     }
 
     pub(crate) fn last_applied(&self) -> Option<LogId> {
-        self.state.applied().last
+        self.state.applied.lock().unwrap_or_else(PoisonError::into_inner).last
     }
 
     pub(crate) fn members(&self) -> Members {
@@ -166,54 +174,57 @@ impl StateMachine {
 }
 
 impl RaftStateMachine<TypeConfig> for StateMachine {
+    type SnapshotData = Arc<SnapshotFolder>;
     type SnapshotBuilder = Self;
 
-    async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), StorageError> {
+    async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
         let applied = self.state.applied();
         Ok((applied.last, applied.membership))
     }
 
-    async fn apply<I>(&mut self, entries: I) -> Result<Vec<Outcomes>, StorageError>
+    async fn apply<S>(&mut self, entries: S) -> io::Result<()>
     where
-        I: IntoIterator<Item = Entry> + OptionalSend,
-        I::IntoIter: OptionalSend,
+        S: Stream<Item = io::Result<EntryResponder<TypeConfig>>> + Unpin + OptionalSend,
     {
-        let entries = entries.into_iter().collect::<Vec<_>>();
-        let state = Arc::clone(&self.state);
-        let applied = run_blocking(move || entries.into_iter().map(|entry| state.apply(entry)).collect()).await;
-        applied.map_err(state_write_error)
+        let entries = entries.try_collect::<Vec<_>>().await?;
+        let machine = self.clone();
+        let applied = run_blocking(move || {
+            for (entry, proposer) in entries {
+                let outcomes = machine.apply_entry(entry)?;
+                if let Some(proposer) = proposer {
+                    proposer.send(outcomes);
+                }
+            }
+            Ok(())
+        });
+        Ok(applied.await?)
     }
 
     async fn get_snapshot_builder(&mut self) -> Self {
         self.clone()
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> Result<Box<SnapshotData>, StorageError> {
-        Ok(Box::default())
-    }
-
-    async fn install_snapshot(&mut self, _: &SnapshotMeta, snapshot: Box<SnapshotData>) -> Result<(), StorageError> {
+    async fn install_snapshot(&mut self, _: &SnapshotMeta, received: Arc<SnapshotFolder>) -> io::Result<()> {
         let state = Arc::clone(&self.state);
         let installed = run_blocking(move || {
-            let received = snapshot.folder.ok_or(StoreError::SnapshotAbsent)?;
             let own = if state.snapshots.owns(&received) { received } else { state.snapshots.import(&received)? };
             state.install_snapshot(&own)
         });
-        installed.await.map_err(snapshot_write_error)
+        Ok(installed.await?)
     }
 
-    async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<TypeConfig>>, StorageError> {
+    async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot>> {
         Ok(self.state.snapshot_for_raft().map(to_raft_snapshot))
     }
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
-    async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>, StorageError> {
+    type SnapshotData = Arc<SnapshotFolder>;
+
+    async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         loop {
             let state = Arc::clone(&self.state);
-            let built = run_blocking(move || state.snapshots.build_from_live_state(&state.live()))
-                .await
-                .map_err(snapshot_write_error)?;
+            let built = run_blocking(move || state.snapshots.build_from_live_state(&state.live())).await?;
             tracing::info!(snapshot = built.manifest().snapshot_id, "snapshot written");
             let (Some(signing), Some(signed)) = (self.state.signing.get(), built.manifest().state_to_sign()) else {
                 return Ok(to_raft_snapshot(built));
@@ -222,9 +233,7 @@ impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
                 Collected::Proof(proof) => {
                     let state = Arc::clone(&self.state);
                     let snapshot = Arc::clone(&built);
-                    run_blocking(move || state.snapshots.store_majority_proof(&snapshot, proof))
-                        .await
-                        .map_err(snapshot_write_error)?;
+                    run_blocking(move || state.snapshots.store_majority_proof(&snapshot, proof)).await?;
                     tracing::info!(snapshot = built.manifest().snapshot_id, "snapshot signed by most voters");
                     return Ok(to_raft_snapshot(built));
                 }
@@ -406,6 +415,6 @@ fn parse_live_folder_number(name: &str) -> Option<u64> {
     name.strip_prefix("live-")?.parse().ok()
 }
 
-fn to_raft_snapshot(folder: Arc<SnapshotFolder>) -> Snapshot<TypeConfig> {
-    Snapshot { meta: folder.manifest().to_snapshot_meta(), snapshot: Box::new(SnapshotData { folder: Some(folder) }) }
+fn to_raft_snapshot(folder: Arc<SnapshotFolder>) -> Snapshot {
+    Snapshot { meta: folder.manifest().to_snapshot_meta(), snapshot: folder }
 }

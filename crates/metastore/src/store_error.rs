@@ -1,13 +1,12 @@
 //! Errors of the log, the state and snapshots. Any of these that is returned to Raft stops the node.
 
-use std::path::PathBuf;
+use std::{io, path::PathBuf};
 
 use strongroom_types::rows::RowError;
 
 use crate::{
     durable::{FileError, FormatError},
     encoding::EncodingError,
-    raft::{StorageError, StorageIoError},
 };
 
 /// A failure of the log, the state or a snapshot.
@@ -86,9 +85,6 @@ pub enum StoreError {
     /// A row in the wrong column family, where no lookup would find it.
     #[error("the snapshot has a row among its {column} that does not belong there")]
     Misplaced { column: &'static str },
-    /// A snapshot without a folder.
-    #[error("a snapshot was to be installed, but none was received")]
-    SnapshotAbsent,
     /// The state is behind the purged log, and no snapshot fills the gap.
     #[error(
         "the state stands at {applied} and the log begins after {purged}, but no snapshot covers what is between; \
@@ -127,6 +123,13 @@ pub enum StoreError {
     TaskDied(String),
 }
 
+/// The form in which Raft takes an error of its stores.
+impl From<StoreError> for io::Error {
+    fn from(error: StoreError) -> Self {
+        Self::other(error)
+    }
+}
+
 /// Whether the error is corruption, rather than a failure to access the files.
 pub(crate) fn is_corruption(error: &rocksdb::Error) -> bool {
     error.kind() == rocksdb::ErrorKind::Corruption
@@ -151,22 +154,6 @@ pub(crate) async fn run_blocking<T: Send + 'static>(
         Ok(result) => result,
         Err(error) => Err(StoreError::TaskDied(error.to_string())),
     }
-}
-
-pub(crate) fn raft_log_read_error(error: StoreError) -> StorageError {
-    StorageIoError::read_logs(&error).into()
-}
-
-pub(crate) fn raft_log_write_error(error: StoreError) -> StorageError {
-    StorageIoError::write_logs(&error).into()
-}
-
-pub(crate) fn state_write_error(error: StoreError) -> StorageError {
-    StorageIoError::write_state_machine(&error).into()
-}
-
-pub(crate) fn snapshot_write_error(error: StoreError) -> StorageError {
-    StorageIoError::write_snapshot(None, &error).into()
 }
 
 /// Advice for a node whose metadata is lost or behind. The node cannot know whether the others still have theirs.

@@ -1,17 +1,12 @@
 //! Golden bytes: these encodings are on disks and are sent between nodes of different versions. Changing one needs a
 //! new data version.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::*;
-
-fn log_id(term: u64, node: u64, index: u64) -> LogId {
-    LogId::new(CommittedLeaderId::new(term, node), index)
-}
+use crate::raft::log_id;
 
 fn sample_membership() -> RaftMembership {
     let members = BTreeMap::from([1, 2, 3].map(|node| (node, PeerNode { address: format!("h{node}") })));
-    RaftMembership::new(vec![BTreeSet::from([1, 2]), BTreeSet::from([2])], members)
+    RaftMembership::new(vec![BTreeSet::from([1, 2]), BTreeSet::from([2])], members).unwrap()
 }
 
 fn opaque(text: &str) -> Opaque {
@@ -43,6 +38,14 @@ fn golden_bytes_of_log_ids_and_votes() {
     assert_golden_round_trip(&LogIdRow::from(log_id(4, 2, 300)), "83 04 02 19012c");
     assert_golden_round_trip(&VoteRow::from(Vote::new(4, 2)), "83 04 02 f4");
     assert_golden_round_trip(&VoteRow::from(Vote::new_committed(4, 2)), "83 04 02 f5");
+}
+
+/// Logs and guards on disk were written under this order.
+#[test]
+fn log_ids_and_votes_are_ordered_by_term_and_then_by_node() {
+    assert!([log_id(1, 9, 9), log_id(2, 1, 8), log_id(2, 2, 6), log_id(2, 2, 7)].is_sorted_by(|a, b| a < b));
+    let votes = [Vote::new_committed(1, 9), Vote::new(2, 1), Vote::new_committed(2, 1), Vote::new(2, 2)];
+    assert!(votes.is_sorted_by(|a, b| a < b));
 }
 
 #[test]
@@ -92,10 +95,9 @@ fn golden_bytes_of_raft_messages() {
     };
     assert_golden_round_trip(&AppendRow::from(&append), "84 83 04 02 f5 f6 81 82 83 04 02 00 82 00 80 83 04 02 00");
     assert_golden_round_trip(&AppendAnswerRow::Success, "82 00 80");
-    assert_golden_round_trip(&AppendAnswerRow::PartialSuccess(Some(log_id(1, 2, 3).into())), "82 01 81 83 01 02 03");
     assert_golden_round_trip(&AppendAnswerRow::Conflict, "82 02 80");
     assert_golden_round_trip(&AppendAnswerRow::HigherVote(Vote::new(4, 2).into()), "82 03 81 83 04 02 f4");
-    let ask = VoteRequest { vote: Vote::new(4, 2), last_log_id: Some(log_id(1, 2, 3)) };
+    let ask = VoteRequest::new(Vote::new(4, 2), Some(log_id(1, 2, 3)));
     assert_golden_round_trip(&VoteAskRow::from(&ask), "82 83 04 02 f4 83 01 02 03");
     let answer = VoteResponse { vote: Vote::new(4, 2), vote_granted: true, last_log_id: None };
     assert_golden_round_trip(&VoteAnswerRow::from(answer), "82 83 04 02 f4 f5");

@@ -2,6 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use openraft::rt::WatchReceiver;
 use tokio::time::{Instant, timeout_at};
 
 use super::Metastore;

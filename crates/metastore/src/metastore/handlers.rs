@@ -8,10 +8,7 @@ use std::{
 };
 
 use futures::Stream;
-use openraft::{
-    Snapshot,
-    raft::{AppendEntriesRequest, AppendEntriesResponse},
-};
+use openraft::raft::{AppendEntriesRequest, AppendError};
 use strongroom_proto::{
     peer::{
         AppendRequest, AppendResponse, ArrivingSnapshot, InstallSnapshotRequest, InstallSnapshotResponse,
@@ -33,7 +30,7 @@ use crate::{
     },
     message_check::Offered,
     proposer::ProposeError,
-    raft::{SnapshotData, TypeConfig, Vote},
+    raft::{Snapshot, Vote},
     reader::ReadError,
     reception::{Parts, ReceiveError},
     signing::NotSigned,
@@ -127,7 +124,7 @@ impl Metastore {
         check_vote_names_sender(from, &request.vote)?;
         self.log_and_reject_invalid(from, self.core().validate_append(&request).await)?;
         let answer = self.core().raft.append_entries(request).await.map_err(stopped_error)?;
-        if !matches!(answer, AppendEntriesResponse::HigherVote(_)) {
+        if !matches!(answer, Err(AppendError::HigherVote(_))) {
             self.core().led.record_leader_contact();
         }
         Ok(AppendResponse { response_cbor: encoding::to_bytes(&AppendAnswerRow::from(answer)).into() })
@@ -184,13 +181,11 @@ impl Metastore {
             tracing::info!(peer_id = %from, "a snapshot is not needed: this node has applied later entries");
             return Ok(snapshot_response_from_vote(core.current_vote()));
         }
+        self.log_and_reject_invalid(from, core.validate_snapshot_position(&vote, last).await)?;
         let shared = Arc::clone(core);
         let adopted = run_blocking(move || shared.state.snapshots().store_received(&received, header.proof)).await;
         let folder = adopted.map_err(ReceiveError::from)?;
-        let snapshot = Snapshot::<TypeConfig> {
-            meta: folder.manifest().to_snapshot_meta(),
-            snapshot: Box::new(SnapshotData { folder: Some(folder) }),
-        };
+        let snapshot = Snapshot { meta: folder.manifest().to_snapshot_meta(), snapshot: folder };
         let answer = core.raft.install_full_snapshot(vote, snapshot).await;
         answer
             .map(|answer| snapshot_response_from_vote(answer.vote))

@@ -11,10 +11,7 @@ use std::{
 
 use bytes::Bytes;
 use futures::future::join_all;
-use openraft::{
-    CommittedLeaderId,
-    raft::{AppendEntriesRequest, VoteRequest},
-};
+use openraft::raft::{AppendEntriesRequest, VoteRequest};
 use strongroom_proto::peer;
 use strongroom_types::{NodeId, limits};
 use tokio::time::Instant;
@@ -23,7 +20,7 @@ use super::harness::{Cluster, DEADLINE, SLOW, await_or_panic_on_timeout, parse_n
 use crate::{
     ChangeError, HandleError, ProposeError, RaftRole, ReadError,
     encoding::{self, AppendRow, OpaquesRow, VoteAskRow},
-    raft::{Batch, Entry, LogId, Opaque, Payload, TypeConfig, Vote},
+    raft::{self, Batch, Entry, LogId, Opaque, Payload, TypeConfig, Vote},
 };
 
 const N1: NodeId = NodeId(1);
@@ -138,6 +135,50 @@ async fn what_was_acknowledged_survives_the_leader_and_the_leader_comes_back() {
         .unwrap();
     assert_eq!(read_row_text(cluster.store(old), "a").as_deref(), Some("2"));
     cluster.wait_and_assert_replicas_agree().await;
+    cluster.kill_all_nodes().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn after_a_restart_of_all_voters_a_read_waits_for_an_entry_of_a_new_term() {
+    let mut cluster = Cluster::start_with_voters(3, |_| {}).await;
+    let old = cluster.wait_for_leader().await;
+    let acknowledged = cluster.store(old).propose("put a 1").await.unwrap().log_index;
+    cluster.kill_node(old).await;
+    for node in other_nodes(old) {
+        cluster.kill_node(node).await;
+    }
+    cluster.start_node(old).await.unwrap();
+    assert!(cluster.store(old).is_initialized().await.unwrap());
+    assert_ne!(cluster.store(old).metrics().role, RaftRole::Leader, "it leads without an election");
+    for node in other_nodes(old) {
+        cluster.start_node(node).await.unwrap();
+    }
+    cluster.wait_for_leader().await;
+    for node in ALL {
+        // The committed mark is not synced, so only this bound holds after a power cut.
+        assert!(cluster.store(node).read_index().await.unwrap() > acknowledged);
+        cluster.store(node).view_linearizable().await.unwrap();
+        assert_eq!(read_row_text(cluster.store(node), "a").as_deref(), Some("1"));
+    }
+    cluster.kill_all_nodes().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_learner_that_returns_empty_is_filled_again_by_the_same_leader() {
+    let mut cluster = Cluster::start_with_voters(1, |_| {}).await;
+    cluster.start_node(N2).await.unwrap();
+    cluster.store(N1).add_learner(N2, &cluster.address(N2)).await.unwrap();
+    for _ in 0..40 {
+        cluster.store(N1).propose("add").await.unwrap();
+    }
+    let (last, _) = cluster.wait_and_assert_replicas_agree().await;
+    wait_until("the leader knows what it has", || cluster.store(N1).metrics().replicated[&N2] == last).await;
+    cluster.kill_node(N2).await;
+    std::fs::remove_dir_all(cluster.node_folder(N2)).unwrap();
+    std::fs::remove_file(cluster.guard_file_path(N2)).unwrap();
+    cluster.start_node(N2).await.unwrap();
+    cluster.wait_and_assert_replicas_agree().await;
+    assert_eq!(read_row_text(cluster.store(N2), "count").as_deref(), Some("40"));
     cluster.kill_all_nodes().await;
 }
 
@@ -336,7 +377,7 @@ async fn a_node_ahead_of_a_leader_does_not_follow_it_and_keeps_what_it_has() {
 
     // A leader elected with the vote of a node that lost its log sends other entries in place of committed ones.
     let term = cluster.store(ahead).metrics().term + 1;
-    let log_id = |index| LogId::new(CommittedLeaderId::new(term, elected.0), index);
+    let log_id = |index| raft::log_id(term, elected.0, index);
     let entries = vec![Entry { log_id: log_id(answer.log_index), payload: Payload::Blank }];
     let vote = Vote::new_committed(term, elected.0);
     let append = AppendEntriesRequest::<TypeConfig> { vote, prev_log_id: None, entries, leader_commit: None };
@@ -369,7 +410,7 @@ async fn a_node_speaks_for_itself_alone() {
 
     // A genuine message from the leader with a later term would be accepted at once.
     let vote = Vote::new(before.term + 7, leader.0);
-    let ask = VoteRequest { vote, last_log_id: None };
+    let ask = VoteRequest::new(vote, None);
     let request_cbor = Bytes::from(encoding::to_bytes(&VoteAskRow::from(&ask)));
     let refused = cluster.store(victim).handle_vote(liar, peer::VoteRequest { request_cbor }).await.unwrap_err();
     assert!(matches!(refused, HandleError::NotTheSender { from, claimed } if (from, claimed) == (liar, leader)));
@@ -394,8 +435,8 @@ async fn a_voter_stops_nobody_by_what_it_says() {
     }
     let (last, digest) = cluster.wait_and_assert_replicas_agree().await;
     let term = cluster.store(victim).metrics().term;
-    let id = |term: u64, index: u64| LogId::new(CommittedLeaderId::new(term, leader.0), index);
-    let other = |index: u64| LogId::new(CommittedLeaderId::new(term, 99), index);
+    let id = |term: u64, index: u64| raft::log_id(term, leader.0, index);
+    let other = |index: u64| raft::log_id(term, 99, index);
     let entry = |log_id: LogId, command: &'static str| Entry {
         log_id,
         payload: Payload::Normal(Batch::new(vec![Opaque(Bytes::from_static(command.as_bytes()))])),
@@ -421,7 +462,7 @@ async fn a_voter_stops_nobody_by_what_it_says() {
         assert!(refused.to_string().contains(why), "{refused}");
     }
     for vote in [Vote::new(u64::MAX, liar.0), Vote::new_committed(term + 1, liar.0)] {
-        let ask = VoteRequest { vote, last_log_id: Some(id(u64::MAX, u64::MAX)) };
+        let ask = VoteRequest::new(vote, Some(id(u64::MAX, u64::MAX)));
         let request_cbor = Bytes::from(encoding::to_bytes(&VoteAskRow::from(&ask)));
         let refused = cluster.store(victim).handle_vote(liar, peer::VoteRequest { request_cbor }).await.unwrap_err();
         assert!(matches!(refused, HandleError::Doubted { .. }), "{refused}");
@@ -460,7 +501,6 @@ async fn a_voter_that_cannot_read_what_is_committed_ends_no_leader() {
     let mut quiet_since = begun;
     while unreadable.is_none() || quiet_since.elapsed() < Duration::from_secs(6) {
         assert!(begun.elapsed() < 4 * DEADLINE, "elections do not end: terms {quiet_terms:?}");
-        // Only commands: a read index would send the older node a heartbeat.
         let committed = await_or_panic_on_timeout("the others go on", cluster.store(leader).propose("put new 1")).await;
         if committed.is_err() || terms() != quiet_terms {
             (quiet_terms, quiet_since) = (terms(), Instant::now());

@@ -41,14 +41,15 @@ fn copy_folder(from: &Path, to: &Path) {
 async fn a_killed_node_opens_with_the_same_state() {
     let mut cluster = Cluster::start_with_voters(1, |_| {}).await;
     propose_numbered_puts(&cluster, 0..20).await;
-    let (index, digest) = cluster.store(N1).state_digest();
     let rows = all_rows(cluster.store(N1));
     for _ in 0..2 {
+        let (index, digest) = cluster.store(N1).state_digest();
         cluster.kill_node(N1).await;
         cluster.start_node(N1).await.unwrap();
-        cluster.store(N1).wait_applied(index, DEADLINE).await.unwrap();
+        // Each start elects anew, and the leader's first entry is empty.
+        cluster.store(N1).wait_applied(index + 1, DEADLINE).await.unwrap();
         assert_eq!(all_rows(cluster.store(N1)), rows);
-        assert_eq!(cluster.store(N1).state_digest().1, digest);
+        assert_eq!(cluster.store(N1).digest_at(index), Some(digest));
         cluster.wait_and_assert_replicas_agree().await;
     }
     cluster.kill_all_nodes().await;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
-use openraft::{CommittedLeaderId, RaftSnapshotBuilder, storage::RaftStateMachine};
+use openraft::{RaftSnapshotBuilder, storage::RaftStateMachine};
 use strongroom_proto::peer::{self, install_snapshot_request::Part};
 use strongroom_types::NodeId;
 
@@ -15,7 +15,7 @@ use super::{
 use crate::{
     HandleError, Metastore, MetastoreConfig, SignedStateSummary,
     encoding::{self, ManifestRow},
-    raft::{Batch, Entry, LogId, Opaque, Payload, Vote},
+    raft::{self, Batch, Entry, Opaque, Payload, Vote},
 };
 
 const N1: NodeId = NodeId(1);
@@ -55,10 +55,10 @@ async fn a_snapshot_that_most_voters_did_not_sign_changes_nobodys_rows() {
 
     let dir = tempfile::tempdir().unwrap();
     let mut forged = open_state(dir.path(), Ledger);
-    let log_id = LogId::new(CommittedLeaderId::new(term, leader.0), last + 9);
+    let log_id = raft::log_id(term, leader.0, last + 9);
     let command = Opaque(Bytes::from_static(b"put first 0"));
-    forged.apply([Entry { log_id, payload: Payload::Normal(Batch::new(vec![command])) }]).await.unwrap();
-    let forged = forged.get_snapshot_builder().await.build_snapshot().await.unwrap().snapshot.folder.unwrap();
+    forged.apply_entry(Entry { log_id, payload: Payload::Normal(Batch::new(vec![command])) }).unwrap();
+    let forged = forged.get_snapshot_builder().await.build_snapshot().await.unwrap().snapshot;
     let own = forged.manifest();
     let stolen = ManifestRow { files: own.files.clone(), ..signed.manifest().clone() };
     let by = |nodes: &[NodeId], state: &SignedStateSummary| {
@@ -110,6 +110,35 @@ async fn a_snapshot_that_a_node_has_passed_is_no_fork_unless_its_ledger_differs(
         assert_eq!(refused.map(|error| error.contains("put back in time")), is_fork.then_some(true));
         assert_eq!(read_row_text(cluster.store(receiver), "first").as_deref(), next.strip_prefix("put first "));
     }
+    cluster.kill_all_nodes().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_signed_snapshot_that_raft_could_not_install_stops_nobody() {
+    let cluster = Cluster::start_with_voters(3, |_| {}).await;
+    let leader = cluster.wait_for_leader().await;
+    let [victim, liar] = other_nodes(leader);
+    cluster.store(leader).propose("put a 1").await.unwrap();
+    let (last, digest) = cluster.wait_and_assert_replicas_agree().await;
+    let term = cluster.store(victim).metrics().term + 1000;
+    let vote = Vote::new_committed(term, liar.0);
+    for (log_id, why) in [
+        (raft::log_id(term + 1, liar.0, last + 9), "follows on"),
+        (raft::log_id(term, liar.0, last), "is committed here"),
+    ] {
+        let dir = tempfile::tempdir().unwrap();
+        let mut other = open_state(dir.path(), Ledger);
+        other.apply_entry(Entry { log_id, payload: Payload::Blank }).unwrap();
+        let folder = other.build_snapshot().await.unwrap().snapshot;
+        let state = folder.manifest().state_to_sign().unwrap();
+        let proof = Opaque(ALL.map(|node| Signers::fake_signature(node, &state)).concat().into());
+        let parts = snapshot_parts_with_manifest(vote, folder.manifest(), Some(&proof), &folder, 1 << 20);
+        let refused = install_snapshot_parts(cluster.store(victim), liar, parts).await.unwrap_err();
+        assert!(refused.to_string().contains(why), "{refused}");
+    }
+    assert_eq!(cluster.store(victim).digest_at(last), Some(digest));
+    cluster.store(victim).propose("put a 2").await.unwrap();
+    cluster.wait_and_assert_replicas_agree().await;
     cluster.kill_all_nodes().await;
 }
 

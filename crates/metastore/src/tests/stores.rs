@@ -9,7 +9,7 @@ use std::{
 use bytes::Bytes;
 use futures::{StreamExt, stream};
 use openraft::{
-    CommittedLeaderId, RaftLogReader, RaftSnapshotBuilder,
+    RaftLogReader, RaftSnapshotBuilder,
     storage::{RaftLogStorage, RaftLogStorageExt, RaftStateMachine},
 };
 use strongroom_proto::peer::{InstallSnapshotRequest, install_snapshot_request::Part};
@@ -27,14 +27,14 @@ use crate::{
     live::Live,
     load::BulkLoad,
     log_store::LogStore,
-    raft::{Batch, Entry, LogId, Opaque, Payload, RaftMembership, SnapshotData, Vote},
+    raft::{self, Batch, Entry, LogId, Opaque, Payload, RaftMembership, Vote},
     reception::Parts,
     snapshot::SnapshotFolder,
     state_machine::{REPLAY_MAX, StateMachine},
 };
 
 pub(super) fn log_id(index: u64) -> LogId {
-    LogId::new(CommittedLeaderId::new(1, 1), index)
+    raft::log_id(1, 1, index)
 }
 
 pub(super) fn log_entry(index: u64, commands: &[&str]) -> Entry {
@@ -57,22 +57,22 @@ fn read_row(state: &StateMachine, key: &[u8]) -> Option<Vec<u8>> {
     state.view().rows().read(ROWS, key).unwrap()
 }
 
-#[tokio::test]
-async fn an_entry_is_applied_whole_or_not_at_all() {
+#[test]
+fn an_entry_is_applied_whole_or_not_at_all() {
     let dir = tempfile::tempdir().unwrap();
-    let mut state = open_state(dir.path(), Ledger);
-    state.apply([log_entry(1, &["put a 1", "put b 1"])]).await.unwrap();
+    let state = open_state(dir.path(), Ledger);
+    state.apply_entry(log_entry(1, &["put a 1", "put b 1"])).unwrap();
     let before = state.digest();
-    let failed = state.apply([log_entry(2, &["put a 2", "key k v", "break"])]).await.unwrap_err();
+    let failed = state.apply_entry(log_entry(2, &["put a 2", "key k v", "break"])).unwrap_err();
     assert!(failed.to_string().contains("told to break"), "{failed}");
     assert_eq!(read_row(&state, b"a"), Some(b"1".to_vec()));
     assert_eq!(state.view().rows().read(KEY_TABLE, b"k").unwrap(), None);
     assert_eq!(state.digest(), before);
     drop(state);
-    let mut state = open_state(dir.path(), Ledger);
+    let state = open_state(dir.path(), Ledger);
     assert_eq!(state.digest(), before);
-    let outcomes = state.apply([log_entry(2, &["put a 2", "del b", "del b"])]).await.unwrap();
-    let outcomes = outcomes[0].0.iter().map(|outcome| outcome.0.as_ref()).collect::<Vec<_>>();
+    let outcomes = state.apply_entry(log_entry(2, &["put a 2", "del b", "del b"])).unwrap();
+    let outcomes = outcomes.0.iter().map(|outcome| outcome.0.as_ref()).collect::<Vec<_>>();
     assert_eq!(outcomes, [b"1", b"1", b"-".as_slice()], "later commands of an entry see the earlier ones");
 }
 
@@ -88,19 +88,20 @@ impl Applier for Slow {
 #[tokio::test]
 async fn what_took_long_to_apply_is_not_applied_again_after_a_crash() {
     let dir = tempfile::tempdir().unwrap();
-    let mut state = open_state(dir.path(), Slow);
-    state.apply([log_entry(1, &["put a 1"]), log_entry(2, &["put a 2"])]).await.unwrap();
+    let state = open_state(dir.path(), Slow);
+    state.apply_entry(log_entry(1, &["put a 1"])).unwrap();
+    state.apply_entry(log_entry(2, &["put a 2"])).unwrap();
     let on_disk = || Live::applied_in_checkpoint(&dir.path().join("state/live-00000001"));
     wait_until("a flush", || on_disk().is_ok_and(|applied| applied.index() > 0)).await;
 }
 
-#[tokio::test]
-async fn a_loaded_state_is_the_one_that_entries_would_have_made() {
+#[test]
+fn a_loaded_state_is_the_one_that_entries_would_have_made() {
     let dir = tempfile::tempdir().unwrap();
     let other = tempfile::tempdir().unwrap();
-    open_state(dir.path(), Ledger).apply([log_entry(1, &["put a 1", "put b 1"])]).await.unwrap();
-    let mut expected = open_state(other.path(), Ledger);
-    expected.apply([log_entry(1, &["put a 2", "key k v"])]).await.unwrap();
+    open_state(dir.path(), Ledger).apply_entry(log_entry(1, &["put a 1", "put b 1"])).unwrap();
+    let expected = open_state(other.path(), Ledger);
+    expected.apply_entry(log_entry(1, &["put a 2", "key k v"])).unwrap();
     let digest = expected.digest();
     drop(expected);
     let mut load = BulkLoad::open(dir.path()).unwrap();
@@ -119,11 +120,11 @@ impl Applier for Short {
     }
 }
 
-#[tokio::test]
-async fn rules_that_lose_an_outcome_stop_the_node() {
+#[test]
+fn rules_that_lose_an_outcome_stop_the_node() {
     let dir = tempfile::tempdir().unwrap();
-    let mut state = open_state(dir.path(), Short);
-    let failed = state.apply([log_entry(1, &["a", "b"])]).await.unwrap_err();
+    let state = open_state(dir.path(), Short);
+    let failed = state.apply_entry(log_entry(1, &["a", "b"])).unwrap_err();
     assert!(failed.to_string().contains("2 commands, but 1 outcomes"), "{failed}");
 }
 
@@ -141,13 +142,13 @@ impl Applier for Witness {
     }
 }
 
-#[tokio::test]
-async fn the_rules_hear_of_each_change_of_members() {
+#[test]
+fn the_rules_hear_of_each_change_of_members() {
     let dir = tempfile::tempdir().unwrap();
     let witness = Witness::default();
-    let mut state = open_state(dir.path(), witness.clone());
-    let membership = RaftMembership::new(vec![BTreeSet::from([1]), BTreeSet::from([2])], BTreeSet::from([1, 2, 3]));
-    state.apply([Entry { log_id: log_id(4), payload: Payload::Membership(membership) }]).await.unwrap();
+    let state = open_state(dir.path(), witness.clone());
+    let membership = RaftMembership::new_with_defaults(vec![BTreeSet::from([1]), BTreeSet::from([2])], [1, 2, 3]);
+    state.apply_entry(Entry { log_id: log_id(4), payload: Payload::Membership(membership) }).unwrap();
     let seen = witness.0.lock().unwrap().clone();
     assert_eq!(seen.len(), 1);
     assert_eq!(seen[0].0, 4);
@@ -159,12 +160,12 @@ async fn the_rules_hear_of_each_change_of_members() {
 async fn snapshot_of_some_rows(dir: &Path) -> (StateMachine, Arc<SnapshotFolder>) {
     let mut state = open_state(dir, Ledger);
     for index in 1..=5 {
-        state.apply([log_entry(index, &[&format!("put k{index} {index}"), "key k wrapped"])]).await.unwrap();
+        state.apply_entry(log_entry(index, &[&format!("put k{index} {index}"), "key k wrapped"])).unwrap();
     }
     let built = state.get_snapshot_builder().await.build_snapshot().await.unwrap();
     // This entry comes after the snapshot, and must not be in it.
-    state.apply([log_entry(6, &["put late 1"])]).await.unwrap();
-    (state, built.snapshot.folder.unwrap())
+    state.apply_entry(log_entry(6, &["put late 1"])).unwrap();
+    (state, built.snapshot)
 }
 
 /// The messages of a snapshot, `piece` bytes at a time.
@@ -217,12 +218,12 @@ async fn a_snapshot_travels_file_by_file_and_replaces_the_state() {
     let to = tempfile::tempdir().unwrap();
     let (source, folder) = snapshot_of_some_rows(from.path()).await;
     let mut target = open_state(to.path(), Ledger);
-    target.apply([log_entry(1, &["put other 1"])]).await.unwrap();
+    target.apply_entry(log_entry(1, &["put other 1"])).unwrap();
     let before = target.view();
     let received = receive_snapshot(&target, snapshot_parts(&folder, 1000)).await.unwrap();
     let meta = received.manifest().to_snapshot_meta();
     assert_eq!(meta.last_log_id, Some(log_id(5)));
-    target.install_snapshot(&meta, Box::new(SnapshotData { folder: Some(received) })).await.unwrap();
+    target.install_snapshot(&meta, received).await.unwrap();
     assert_eq!(read_row(&target, b"k5"), Some(b"5".to_vec()));
     assert_eq!(read_row(&target, b"other"), None);
     assert_eq!(read_row(&target, b"late"), None);
@@ -232,7 +233,7 @@ async fn a_snapshot_travels_file_by_file_and_replaces_the_state() {
     let (index, digest) = target.view().live.recompute_digest().unwrap();
     assert_eq!((index, digest), target.digest());
     // After another entry and a reopen, the state still matches and no leftovers remain.
-    target.apply([log_entry(6, &["put late 1"])]).await.unwrap();
+    target.apply_entry(log_entry(6, &["put late 1"])).unwrap();
     assert_eq!(target.digest(), source.digest());
     drop(before);
     drop(target);
@@ -394,7 +395,7 @@ async fn a_snapshot_installed_at_open_cuts_only_what_conflicts_with_it() {
     log.truncate_conflicts_with_snapshot(log_id(5)).unwrap();
     log.truncate_conflicts_with_snapshot(log_id(12)).unwrap();
     assert_eq!(log.last_log_id(), Some(log_id(9)));
-    log.truncate_conflicts_with_snapshot(LogId::new(CommittedLeaderId::new(2, 1), 5)).unwrap();
+    log.truncate_conflicts_with_snapshot(raft::log_id(2, 1, 5)).unwrap();
     assert_eq!(log.last_log_id(), Some(log_id(4)));
 }
 
@@ -406,7 +407,7 @@ async fn the_log_opens_as_it_was_left() {
     log.blocking_append((1..=9).map(|index| log_entry(index, &["add"]))).await.unwrap();
     log.save_committed(Some(log_id(4))).await.unwrap();
     log.purge(log_id(2)).await.unwrap();
-    log.truncate(log_id(8)).await.unwrap();
+    log.truncate_after(Some(log_id(7))).await.unwrap();
     drop(log);
     let mut log = open_log(dir.path(), None);
     assert_eq!(log.vote().unwrap(), Some(Vote::new_committed(3, 2)));

@@ -2,22 +2,20 @@
 
 use std::sync::Arc;
 
-use openraft::testing::{StoreBuilder, Suite};
+use openraft::{
+    StorageError,
+    testing::log::{StoreBuilder, Suite},
+};
 use strongroom_types::NodeId;
 use tempfile::TempDir;
 
 use super::harness::Ledger;
-use crate::{
-    guard::Guard,
-    log_store::LogStore,
-    raft::{StorageError, TypeConfig},
-    state_machine::StateMachine,
-};
+use crate::{guard::Guard, log_store::LogStore, raft::TypeConfig, state_machine::StateMachine};
 
 struct Builder;
 
 impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for Builder {
-    async fn build(&self) -> Result<(TempDir, LogStore, StateMachine), StorageError> {
+    async fn build(&self) -> Result<(TempDir, LogStore, StateMachine), StorageError<TypeConfig>> {
         let dir = tempfile::tempdir().unwrap();
         let guard = Arc::new(Guard::open(&dir.path().join("guard"), NodeId(0), true).unwrap());
         let folder = |name| dir.path().join(name);
@@ -29,7 +27,7 @@ impl StoreBuilder<TypeConfig, LogStore, StateMachine, TempDir> for Builder {
     }
 }
 
-#[test]
-fn openrafts_storage_suite_passes() {
-    Suite::test_all(Builder).unwrap();
+#[tokio::test]
+async fn openrafts_storage_suite_passes() {
+    Suite::test_all(Builder).await.unwrap();
 }
