@@ -3,7 +3,7 @@
 use strongroom_types::rows::{RowError, Rows, Table};
 
 /// The version by which this program decides.
-pub const CURRENT: u32 = 7;
+pub const CURRENT: u32 = 8;
 
 /// The version that the rows are of. Absent: 1.
 pub const VERSION: Table<(), u32> = Table::new(215, "rules_version");
