@@ -673,7 +673,10 @@ async fn b10_a_disk_erases_a_removal_by_its_own_kind_of_permit_and_its_certifica
     // The machine has listed the copies that the ledger tells of, and not those that the proposer made up.
     let copies = removal::read_secret_copies(&world.rows, REMOVAL).expect("reads");
     let places: Vec<_> = copies.iter().map(|copy| (copy.at.place.as_str(), copy.at.keeper.as_str())).collect();
-    assert_eq!(places, [("spool of station station and memory of device D1", "station")]);
+    assert_eq!(
+        places,
+        [("spool of station station and memory of device D1, or the file that was uploaded", "station")]
+    );
 
     let early = build_removal_certificate(&world.rows, REMOVAL, None).expect_err("is not closed");
     assert_eq!(early.reason, Reason::DisposalIncomplete);
@@ -729,7 +732,11 @@ fn b10_copies_that_were_handed_out_before_are_listed() {
     world.apply_as_role(Role::Legal, removal_step(RemovalStep::Withdraw("已解密".to_owned()))).expect("withdraws");
     let places: Vec<_> =
         copies_of(&world.rows, RemovalId(1)).expect("reads").into_iter().map(|copy| copy.place).collect();
-    assert_eq!(places, ["spool of station station and memory of device D1"], "its own carrier is no copy to destroy");
+    assert_eq!(
+        places,
+        ["spool of station station and memory of device D1, or the file that was uploaded"],
+        "its own carrier is no copy to destroy"
+    );
     let propose = ProposeRemoval {
         items: vec![item(1)],
         form: removal::read_removal(&world.rows, REMOVAL).expect("is there").form,

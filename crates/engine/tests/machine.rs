@@ -759,7 +759,8 @@ fn changes_of_the_topology_are_recorded_and_so_are_their_refusals() {
     cluster.expect_success(&node, topology::Command::DefineClass(sample_storage_class_row("other")).into(), None);
     let record = cluster.last_record();
     assert_eq!((cluster.ledger_size(), record.act, record.stamp.node), (size + 1, Act::NodeChange, Some(NodeId(2))));
-    assert!(record.fact_as_text(Fact::State).expect("a state").contains("class other"), "{record:?}");
+    let state = record.fact_as_message(Fact::State).expect("a state").render_english();
+    assert!(state.contains("class other"), "{record:?}");
     let before = non_ledger_rows(&cluster.rows);
     let voters = topology::Command::SetVoters { voters: vec![NodeId(1), NodeId(2)] };
     let refusal = cluster.apply(&node, voters.into(), None).into_result().expect_err("two voters");

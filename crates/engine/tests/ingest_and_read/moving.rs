@@ -252,9 +252,8 @@ async fn nodes_that_are_lost_one_after_the_other_keep_their_slots_while_nothing_
     let planned = plan_moves(&cluster).await;
     lose(1).await;
     lose(2).await;
-    let engine = cluster.engine_of_node(FREE);
     for row in &planned {
-        run_planned_move(&cluster, &engine, row).await.expect("gets on");
+        run_planned_move(&cluster, &cluster.engine_of_node(row.to.node.0), row).await.expect("gets on");
     }
     let with_footage: Vec<_> = volumes(&cluster).into_iter().filter(|volume| volume.user_bytes > 0).collect();
     assert!(!with_footage.is_empty() && with_footage.iter().all(|volume| volume.slot_on_node(NodeId(3)).is_some()));
