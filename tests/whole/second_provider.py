@@ -166,7 +166,7 @@ def mixed_tokens(world: World, origin: str, issuer: str) -> None:
     for access_token, expected in (
         (others["access_token"], "the same person"),
         ("unknown", "HTTP 401"),
-        ("", "passes none on"),
+        ("", "the access token must have 1 to"),
         (own["access_token"], "recordSeq"),
     ):
         answer = console.call("OpenSsoLogin", body | {"accessToken": access_token})
