@@ -150,11 +150,10 @@ disasters: build ## losses beyond the policy, restores and old disk images: make
 	@scripts/bootstrap.sh --test
 	STRONGROOM_TRIAL_SPEED=3 DISASTERS=$(or $(DISASTERS),0..300) $(LONG) --no-capture losses::rounds::
 
-upgrade: ## clusters of 0.2.0 and 0.3.0, built from the history, are upgraded node by node under load
-	@scripts/bootstrap.sh --dev
-	tests/releases/build.sh 6ccf61a
-	tests/releases/build.sh 3cae7d9
-	$(MAKE) --no-print-directory long TESTS='test(releases::rolling::)' ARGS='--run-ignored only --test-threads 1'
+upgrade: ## clusters of 0.4.0, built from the history, are upgraded under load and after a kill; UPGRADE_ITEMS=100000 for the pause
+	@scripts/bootstrap.sh --test
+	tests/releases/build.sh 86bacf7
+	$(MAKE) --no-print-directory long TESTS='test(releases::switch::)' ARGS='--run-ignored only --no-capture'
 
 ## What we ship, and its tests
 build: bootstrap ## the binary that we ship, in target/release/strongroom

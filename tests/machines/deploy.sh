@@ -122,8 +122,9 @@ if at chen setpriv --reuid chen --regid chen --clear-groups strongroom cluster u
 fi
 grep 'no node would start' "$town/said" || fail "$(cat "$town/said")"
 
-# A later release whose node ends at once.
-sed -i "s/0.1.0/'99.0.0 (rules version 99)'/" "$town/old/usr/bin/strongroom"
+# A later release with the same rules, whose node ends at once.
+rules=$(at chen strongroom --version | grep -o 'rules version [0-9]*')
+sed -i "s/0.1.0/'99.0.0 ($rules)'/" "$town/old/usr/bin/strongroom"
 dpkg-deb --extract "$package" "$town/files"
 cp -r "$town/files/usr/lib" "$town/old/usr/"
 dpkg-deb -Znone --build "$town/old" "$town/broken.deb"
@@ -132,7 +133,7 @@ healthy_nodes 6 || fail "a broken release did not stop exactly one node"
 say "a broken release stopped the upgrade at the first node"
 
 before=$(at n7 cat /run/strongroom.pid) with_rpm=$(at n6 cat /run/strongroom.pid)
-own chen "strongroom cluster upgrade inventory.toml bundle --allow-downgrade"
+own chen "strongroom cluster upgrade inventory.toml bundle"
 [ "$(at n7 cat /run/strongroom.pid)" != "$before" ] || fail "n7 was not restarted"
 [ "$(at n6 cat /run/strongroom.pid)" != "$with_rpm" ] || fail "n6 was not restarted"
 await "seven healthy nodes" healthy_nodes 7

@@ -239,6 +239,12 @@ impl Client {
         Self { source: Some(source), ..self.clone() }
     }
 
+    /// A client that tries for at most `patience`.
+    #[must_use]
+    pub fn with_patience(&self, patience: Duration) -> Self {
+        Self { patience_max: patience, ..self.clone() }
+    }
+
     /// For each known node a client that asks no other, and tries for `patience`. The node that answered last is first.
     #[must_use]
     pub fn per_node_clients(&self, patience: Duration) -> Vec<Self> {

@@ -122,6 +122,12 @@ impl Genesis {
         self.decode_extension().map(|extension| extension.kek)
     }
 
+    /// The rules version that the cluster began with.
+    #[must_use]
+    pub fn first_rules_version(&self) -> u32 {
+        self.decode_extension().and_then(|extension| extension.rules).unwrap_or(1)
+    }
+
     fn decode_extension(&self) -> Option<LaterGenesisFields> {
         minicbor::decode(self.extension.as_ref()?).ok()
     }

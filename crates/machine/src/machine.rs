@@ -39,11 +39,12 @@ use strongroom_profile::act::Act;
 use strongroom_topology as topology;
 use strongroom_types::{
     Cite, CommandDigest, IdempotencyKey, KeyHash, Message, Reason, RecordSeq, Refusal, Rule, UnixMillis, limits, msg,
-    rows::{RowError, Rows, Table},
+    rows::{Overlay, RowError, Rows, Table},
 };
 
 use crate::{
     confined::{self, Panicked},
+    migration,
     policies::{self, POLICY_CHANGES, PolicyChangeRow},
     readings, rules, witnesses,
 };
@@ -324,11 +325,16 @@ fn restore_cluster(
     envelope: &CommandEnvelope,
     command: &strongroom_custody::Command,
 ) -> Result<Outcome, RowError> {
-    let outcome = decide_custody(rows, envelope, command)?;
-    if matches!(outcome, Outcome::Done(_)) && rules::stored_version(rows)? != rules::CURRENT {
-        VERSION.write(rows, &(), &rules::CURRENT);
+    if rules::stored_version(rows)? != rules::CURRENT {
+        // The rules decide only on their own rows. A refusal must leave the earlier ones as they are.
+        let mut tried = Overlay::new(&*rows);
+        migration::adopt_current_rules(&mut tried)?;
+        if let Outcome::Refused(refusal) = decide_custody(&mut tried, envelope, command)? {
+            return Ok(Outcome::Refused(Refusal { record_seq: 0, ..refusal }));
+        }
+        migration::adopt_current_rules(rows)?;
     }
-    Ok(outcome)
+    decide_custody(rows, envelope, command)
 }
 
 fn decide_custody(

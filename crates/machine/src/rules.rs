@@ -9,7 +9,7 @@ use strongroom_types::{
 };
 
 /// Stops this program before it applies anything to a cluster of another rules version.
-pub fn check_rows_are_current(rows: &(impl Rows + ?Sized)) -> Result<(), RowError> {
+pub(crate) fn check_rows_are_current(rows: &(impl Rows + ?Sized)) -> Result<(), RowError> {
     let version = stored_version(rows)?;
     if version == CURRENT || CLUSTER.read(rows, &())?.is_none() {
         return Ok(());

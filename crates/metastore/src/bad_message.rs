@@ -44,7 +44,7 @@ pub enum BadMessage {
     /// A snapshot that a majority of voters has not signed.
     #[error(
         "its snapshot is not known to hold what the voters have: {why}. Nothing is changed here, and this node waits for a leader \
-         that has a signed one: where none of them is of an older release, find out what that voter is, and have two people replace it"
+         that has a signed one: if none comes, find out what that voter is, and have two people replace it"
     )]
     Unsigned {
         /// Why the signatures were refused.

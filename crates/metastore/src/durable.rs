@@ -1,7 +1,8 @@
 //! Crash-safe file operations: fsynced writes, renames and folders.
 //!
 //! Also the data version: each folder has a plain file that names its kind and version, which is read before anything
-//! else in it is opened. An unknown version is refused.
+//! else in it is opened. An unknown version is refused. The log's folder also names the rules version, so that no
+//! program applies an entry that was proposed under other rules.
 
 use std::{
     fs::{self, File},
@@ -9,6 +10,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use strongroom_machine::rules;
 use strongroom_types::{Message, ToMessage};
 
 /// A failed operation on a file or folder.
@@ -33,9 +35,9 @@ pub enum FormatError {
         /// The header that this release reads and writes.
         expected: String,
     },
-    /// Data version 1, which needs a migration.
-    #[message("data-version-1-needs-migration", path)]
-    Version1 { path: PathBuf },
+    /// The log of an earlier release.
+    #[message("metadata-needs-migration", path)]
+    Earlier { path: PathBuf },
     /// The folder has files but no header.
     #[message("data-format-file-missing", path)]
     Missing { path: PathBuf },
@@ -48,15 +50,28 @@ pub enum FormatError {
 pub const DATA_VERSION: u32 = 3;
 
 const FORMAT_FILE: &str = "FORMAT";
+const LOG_KIND: &str = "raft-log";
+
+/// How an earlier release stored its metadata.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+#[cbor(index_only)]
+pub enum EarlierFormat {
+    #[n(0)]
+    DataVersion1,
+    /// Today's data version, under earlier rules.
+    #[n(1)]
+    EarlierRules,
+}
 
 /// Checks the header of a folder of `kind`, or writes it if the folder is new.
 pub(crate) fn check_or_write_folder_header(folder: &Path, kind: &str) -> Result<(), FormatError> {
-    let expected = format!("strongroom {kind} {DATA_VERSION}");
+    let rules = if kind == LOG_KIND { format!(" rules {}", rules::CURRENT) } else { String::new() };
+    let expected = format!("strongroom {kind} {DATA_VERSION}{rules}");
     create_folder(folder)?;
     let header = folder.join(FORMAT_FILE);
     match fs::read_to_string(&header) {
         Ok(found) if found.trim_end() == expected => Ok(()),
-        Ok(_) if has_data_version_1(folder, kind) => Err(FormatError::Version1 { path: folder.to_owned() }),
+        Ok(_) if read_earlier_format(folder).is_some() => Err(FormatError::Earlier { path: folder.to_owned() }),
         Ok(found) => Err(FormatError::Unknown {
             path: folder.to_owned(),
             found: found.trim_end().chars().take(80).collect(),
@@ -75,9 +90,18 @@ pub(crate) fn check_or_write_folder_header(folder: &Path, kind: &str) -> Result<
     }
 }
 
-/// Whether a folder of `kind` says that it has data version 1.
-pub(crate) fn has_data_version_1(folder: &Path, kind: &str) -> bool {
-    fs::read_to_string(folder.join(FORMAT_FILE)).is_ok_and(|found| found.trim_end() == format!("strongroom {kind} 1"))
+/// The format of the log in `folder`, if an earlier release wrote it.
+pub(crate) fn read_earlier_format(folder: &Path) -> Option<EarlierFormat> {
+    let header = fs::read_to_string(folder.join(FORMAT_FILE)).ok()?;
+    match header.split_whitespace().collect::<Vec<_>>()[..] {
+        ["strongroom", LOG_KIND, "1"] => Some(EarlierFormat::DataVersion1),
+        // Releases up to 0.4.0 do not name their rules here.
+        ["strongroom", LOG_KIND, "3"] => Some(EarlierFormat::EarlierRules),
+        ["strongroom", LOG_KIND, "3", "rules", version] if version.parse::<u32>().ok()? < rules::CURRENT => {
+            Some(EarlierFormat::EarlierRules)
+        }
+        _ => None,
+    }
 }
 
 /// Replaces the file at `path` atomically; durable when this returns.
@@ -198,6 +222,23 @@ mod tests {
         fs::remove_file(folder.join("FORMAT")).unwrap();
         fs::write(folder.join("CURRENT"), "x").unwrap();
         assert!(matches!(check_or_write_folder_header(&folder, "state"), Err(FormatError::Missing { .. })));
+    }
+
+    #[test]
+    fn a_log_opens_only_under_the_rules_that_wrote_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let open = |header: String| {
+            fs::write(dir.path().join("FORMAT"), header).unwrap();
+            check_or_write_folder_header(dir.path(), LOG_KIND)
+        };
+        let under = |rules: u32| format!("strongroom raft-log 3 rules {rules}\n");
+        open(under(rules::CURRENT)).unwrap();
+        for earlier in
+            ["strongroom raft-log 1\n".to_owned(), "strongroom raft-log 3\n".to_owned(), under(rules::CURRENT - 1)]
+        {
+            assert!(matches!(open(earlier), Err(FormatError::Earlier { .. })));
+        }
+        assert!(matches!(open(under(rules::CURRENT + 1)), Err(FormatError::Unknown { .. })));
     }
 
     #[test]

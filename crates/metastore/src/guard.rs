@@ -204,6 +204,11 @@ impl Guard {
         })?)
     }
 
+    /// Lets the node open with an empty log. Its vote and its cosigned checkpoint still bind it.
+    pub(crate) fn forget_log_position(&self) -> Result<(), FileError> {
+        self.update_row_durably(&mut self.lock_state(), |row| row.log_id = None)
+    }
+
     /// The checkpoint that was cosigned last.
     pub(crate) fn last_cosigned(&self) -> Option<(u64, [u8; 32])> {
         self.row().cosigned.map(|cosigned| (cosigned.size, cosigned.root))
@@ -259,12 +264,6 @@ pub(crate) fn read(path: &Path, node: NodeId) -> Result<RollbackGuard, GuardErro
         term: row.vote.map_or(0, |vote| Vote::from(vote).leader_id.term),
         cosigned: row.cosigned.map(|cosigned| (cosigned.size, cosigned.root)),
     })
-}
-
-/// Reads the checkpoint that a node cosigned last, without writing to its guard.
-pub(crate) fn read_cosigned(path: &Path, node: NodeId) -> Result<Option<(u64, [u8; 32])>, GuardError> {
-    let bytes = durable::read_file(path)?.ok_or_else(|| GuardError::Missing { node, path: path.to_owned() })?;
-    Ok(decode_newest_row(&bytes)?.cosigned.map(|cosigned| (cosigned.size, cosigned.root)))
 }
 
 /// The newest row of all copies in `bytes` that decode.

@@ -111,7 +111,16 @@ impl Drop for LiveFolder {
 impl Live {
     /// Opens the database in `path`, or creates an empty one.
     pub(crate) fn open(path: &Path) -> Result<Self, StoreError> {
-        Self::open_with_options(path, &database_options(), column_family_options())
+        let live = Self::open_with_options(path, &database_options(), column_family_options())?;
+        live.check_or_write_version()?;
+        Ok(live)
+    }
+
+    /// Opens the copy of a database that any release wrote, which then has this release's data version.
+    pub(crate) fn open_and_adopt(path: &Path) -> Result<Self, StoreError> {
+        let live = Self::open_with_options(path, &database_options(), column_family_options())?;
+        live.write_version()?;
+        Ok(live)
     }
 
     /// Like [`Self::open`], for a bulk load: nothing is compacted before [`Self::compact_all`].
@@ -125,7 +134,9 @@ impl Live {
             // All rows end up in the lowest level.
             column.set_target_file_size_base(64 << 20);
         }
-        Self::open_with_options(path, &options, columns)
+        let live = Self::open_with_options(path, &options, columns)?;
+        live.check_or_write_version()?;
+        Ok(live)
     }
 
     fn open_with_options(
@@ -139,9 +150,7 @@ impl Live {
             }
             opened => opened.tried("open the state")?,
         };
-        let live = Self { db, folder: LiveFolder { path: path.to_owned(), replaced: AtomicBool::new(false) } };
-        live.check_or_write_version()?;
-        Ok(live)
+        Ok(Self { db, folder: LiveFolder { path: path.to_owned(), replaced: AtomicBool::new(false) } })
     }
 
     /// Reads the [`Applied`] of a RocksDB checkpoint, which it opens read-only.
@@ -219,6 +228,10 @@ impl Live {
         self.db.write_opt(batch, &write_options_without_wal()).tried("write an entry's rows")
     }
 
+    pub(crate) fn read_row(&self, table: TableId, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+        self.db.get_cf(self.table_cf(table)?, stored_key(table, key)).tried("read a row")
+    }
+
     /// Flushes the memtables to SST files. Entries can be applied meanwhile.
     pub(crate) fn flush(&self) -> Result<(), StoreError> {
         let all = [self.column_family(ROWS)?, self.column_family(KEYS)?, self.column_family(META)?];
@@ -291,10 +304,7 @@ impl Live {
     fn check_or_write_version(&self) -> Result<(), StoreError> {
         let cf = self.column_family(META)?;
         match self.db.get_cf(cf, KEY_VERSION).tried("read the state's version")? {
-            None => self
-                .db
-                .put_cf_opt(cf, KEY_VERSION, encoding::to_bytes(&durable::DATA_VERSION), &write_options_without_wal())
-                .tried("write the state's version"),
+            None => self.write_version(),
             Some(bytes) => match encoding::from_bytes::<u32>("the state's version", &bytes)? {
                 durable::DATA_VERSION => Ok(()),
                 found => Err(durable::FormatError::Unknown {
@@ -305,6 +315,12 @@ impl Live {
                 .into()),
             },
         }
+    }
+
+    fn write_version(&self) -> Result<(), StoreError> {
+        let version = encoding::to_bytes(&durable::DATA_VERSION);
+        let written = self.db.put_cf_opt(self.column_family(META)?, KEY_VERSION, version, &write_options_without_wal());
+        written.tried("write the state's version")
     }
 
     fn table_cf(&self, table: TableId) -> Result<&ColumnFamily, StoreError> {

@@ -241,23 +241,23 @@ impl LogStore {
     }
 }
 
-/// The full contents of a log of data version 1.
-pub(crate) struct WholeLog {
+/// The end of a stopped node's log.
+pub(crate) struct LogTail {
     pub(crate) vote: Option<Vote>,
     pub(crate) purged: Option<LogId>,
     pub(crate) entries: Vec<Entry>,
 }
 
-impl WholeLog {
-    /// Reads the log of `node` with that version's recovery mode, without changing it.
-    pub(crate) fn read(folder: &Path, node: NodeId) -> Result<Self, StoreError> {
-        let options = database_options(DBRecoveryMode::TolerateCorruptedTailRecords);
-        let db = DB::open_cf_with_opts_for_read_only(&options, folder.join("db"), column_family_options(), false);
-        let db = db.tried("open the log")?;
+impl LogTail {
+    /// Reads the log of `node` from the index `first` on, without changing it.
+    pub(crate) fn read(folder: &Path, node: NodeId, first: u64) -> Result<Self, StoreError> {
+        let (db, _) = open_read_only(&folder.join("db"))?;
         if let Some(found) = read_meta::<u64>(&db, KEY_NODE)?.filter(|found| *found != node.0) {
             return Err(StoreError::OtherNode { found, expected: node.0 });
         }
-        let rows = db.iterator_cf(db.cf_handle(LOG).ok_or(StoreError::ColumnFamily(LOG))?, IteratorMode::Start);
+        let first = first.to_be_bytes();
+        let log = db.cf_handle(LOG).ok_or(StoreError::ColumnFamily(LOG))?;
+        let rows = db.iterator_cf(log, IteratorMode::From(&first, Direction::Forward));
         let entries = rows.map(|row| row.tried("read the log").and_then(|(key, form)| decode_entry(&key, &form)));
         Ok(Self {
             vote: read_meta::<VoteRow>(&db, KEY_VOTE)?.map(Into::into),
@@ -496,27 +496,35 @@ impl Log {
 }
 
 fn open_database(path: &Path) -> Result<DB, StoreError> {
-    let checked = |opened: Result<DB, rocksdb::Error>| match opened {
+    // Open read-only first: opening for writing permanently drops everything after the damage.
+    let options = match Synced::read_write_count(path)? {
+        Some(_) => open_read_only(path)?.1,
+        None => database_options(DBRecoveryMode::TolerateCorruptedTailRecords),
+    };
+    check_opened(path, DB::open_cf_with_opts(&options, path, column_family_options()))
+}
+
+/// Opens a log that has all its synced writes, and returns the options under which it does.
+fn open_read_only(path: &Path) -> Result<(DB, Options), StoreError> {
+    let synced = Synced::read_write_count(path)?;
+    // Without the count of synced writes, any hole could be in an acknowledged write.
+    let options = database_options(match synced {
+        Some(_) => DBRecoveryMode::PointInTime,
+        None => DBRecoveryMode::TolerateCorruptedTailRecords,
+    });
+    let db = check_opened(path, DB::open_cf_with_opts_for_read_only(&options, path, column_family_options(), false))?;
+    let found = synced_write_count(&db)?;
+    match synced {
+        Some(synced) if found < synced => Err(StoreError::LogShort { path: path.to_owned(), found, synced }),
+        Some(_) | None => Ok((db, options)),
+    }
+}
+
+fn check_opened(path: &Path, opened: Result<DB, rocksdb::Error>) -> Result<DB, StoreError> {
+    match opened {
         Err(source) if is_corruption(&source) => Err(StoreError::LogDamaged { path: path.to_owned(), source }),
         opened => opened.tried("open the log"),
-    };
-    let Some(synced) = Synced::read_write_count(path)? else {
-        // Without the count of synced writes, any hole could be in an acknowledged write.
-        let options = database_options(DBRecoveryMode::TolerateCorruptedTailRecords);
-        return checked(DB::open_cf_with_opts(&options, path, column_family_options()));
-    };
-    let options = database_options(DBRecoveryMode::PointInTime);
-    // Open read-only first: opening for writing permanently drops everything after the damage.
-    let found = synced_write_count(&checked(DB::open_cf_with_opts_for_read_only(
-        &options,
-        path,
-        column_family_options(),
-        false,
-    ))?)?;
-    if found < synced {
-        return Err(StoreError::LogShort { path: path.to_owned(), found, synced });
     }
-    checked(DB::open_cf_with_opts(&options, path, column_family_options()))
 }
 
 /// The number of the last synced write that a database holds.

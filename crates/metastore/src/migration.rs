@@ -1,13 +1,11 @@
-//! Reads metadata of data version 1 and builds current metadata from it.
+//! Reads the metadata that an earlier release wrote, and builds this release's metadata from it.
 //!
-//! The old folder is only read, and none of its log entries is applied: the current rules would decide them
-//! differently. The new folder has a state, its snapshot and an empty log, like a loaded backup. Its last applied entry
-//! is a new one that no old node has, so an old node can neither follow a migrated node nor be elected by it.
+//! The earlier folder is only read, and none of its log entries is applied: today's rules would decide them otherwise.
+//! The new folder has an empty log. It has either the migrated state with its snapshot, or no state at all.
 
-use std::{collections::BTreeMap, ops::RangeInclusive, path::Path, sync::Arc};
+use std::{collections::BTreeMap, path::Path, sync::Arc};
 
 use bytes::Bytes;
-use strongroom_custody::organisation::restore::TERMS_LEFT_OUT;
 use strongroom_types::{
     NodeId,
     rows::{Overlay, Rows, TableId},
@@ -17,153 +15,232 @@ use crate::{
     applier::Members,
     catalog::MachineApplier,
     config::MetastoreConfig,
-    durable, guard,
+    digest::StateDigest,
+    durable,
+    guard::{self, Guard, RollbackGuard},
     live::{Applied, Change, Live, StateView},
-    log_store::{LogStore, WholeLog},
+    log_store::{LogStore, LogTail},
     metastore::{Folders, OpenError},
     offline::LogEnd,
-    raft::{self, LogId, Payload},
-    state_machine,
+    raft::{self, Payload, Vote},
+    snapshot,
+    state_machine::{self, StateMachine},
     store_error::StoreError,
 };
 
-/// Names the [`Changes`] that a folder was made with. Written last.
-const MARK_FILE: &str = "MIGRATED";
+pub use crate::durable::EarlierFormat;
 
-/// The replica of a stopped node, in data version 1.
-pub struct OldReplica {
-    node: NodeId,
-    state: StateView,
+/// A state database of an earlier release, open for reading.
+pub struct EarlierState {
+    view: StateView,
     applied: Applied,
-    log: WholeLog,
-    cosigned: Option<(u64, [u8; 32])>,
+}
+
+/// The replica of a stopped node of an earlier release.
+pub struct EarlierReplica {
+    node: NodeId,
+    pub state: EarlierState,
+    log: LogTail,
+    guard: RollbackGuard,
 }
 
 /// The row changes of a migration.
 pub struct Changes(BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>);
 
-impl Changes {
-    /// A hash that identifies these changes.
-    #[must_use]
-    pub fn hash_hex(&self) -> String {
-        let changes: Vec<_> = self.0.iter().map(|((table, key), value)| (table.0, key, value)).collect();
-        blake3::hash(&crate::encoding::to_bytes(&changes)).to_string()
-    }
+/// The format of the metadata in `folder`, if an earlier release wrote it.
+#[must_use]
+pub fn read_earlier_format(folder: &Path) -> Option<EarlierFormat> {
+    durable::read_earlier_format(&folder.join("raft-log"))
 }
 
-impl OldReplica {
-    /// Opens the replica read-only. Fails if the node is running.
-    pub fn open(config: &MetastoreConfig) -> Result<Self, OpenError> {
-        LogStore::check_not_in_use(&config.dir.join("raft-log"))?;
-        let log = WholeLog::read(&config.dir.join("raft-log"), config.node)?;
-        let (live, applied) = Live::open_read_only(&state_machine::find_live_folder(&config.dir.join("state"))?)?;
-        let cosigned = guard::read_cosigned(&config.guard_file, config.node)?;
-        Ok(Self { node: config.node, state: StateView { live: live.into() }, applied, log, cosigned })
+impl EarlierState {
+    /// The state in a node's folder of metadata, as it was last flushed. The node may be running.
+    pub fn open_in_metadata(folder: &Path) -> Result<Self, StoreError> {
+        Self::open(&state_machine::find_live_folder(&folder.join("state"))?)
     }
 
-    /// The last applied entry.
+    /// A state database, such as one that [`Self::export`] wrote.
+    pub fn open(database: &Path) -> Result<Self, StoreError> {
+        let (live, applied) = Live::open_read_only(database)?;
+        Ok(Self { view: StateView { live: live.into() }, applied })
+    }
+
     #[must_use]
     pub fn last_applied(&self) -> Option<LogEnd> {
         self.applied.last.map(LogEnd::from_log_id)
     }
 
-    /// The last entry of the log.
+    /// The digest as it is stored. The first releases stored none of the rows.
     #[must_use]
-    pub fn log_end(&self) -> Option<LogEnd> {
-        let last = self.log.entries.last().map(|entry| entry.log_id);
-        last.max(self.log.purged).max(self.applied.last).map(LogEnd::from_log_id)
+    pub fn digest(&self) -> StateDigest {
+        self.applied.digest()
     }
 
-    /// The membership as of the last applied entry.
     #[must_use]
     pub fn members(&self) -> Members {
         Members::from(self.applied.membership.membership())
     }
 
-    /// Size and root of the checkpoint that the node cosigned last.
-    #[must_use]
-    pub const fn last_cosigned(&self) -> Option<(u64, [u8; 32])> {
-        self.cosigned
-    }
-
-    /// The commands in the log at these indexes; `None` if some are purged, or an entry changes the members.
-    #[must_use]
-    pub fn commands_in_range(&self, indexes: RangeInclusive<u64>) -> Option<Vec<Bytes>> {
-        if self.log.purged.is_some_and(|purged| purged.index >= *indexes.start()) {
-            return None;
-        }
-        let mut commands = Vec::new();
-        for entry in self.log.entries.iter().filter(|entry| indexes.contains(&entry.log_id.index)) {
-            match &entry.payload {
-                Payload::Blank => {}
-                Payload::Normal(batch) => commands.extend(batch.commands.iter().map(|command| command.0.clone())),
-                Payload::Membership(_) => return None,
-            }
-        }
-        Some(commands)
-    }
-
-    /// Runs `change` on an in-memory overlay of the rows. `change` also gets the leader of the last applied entry.
-    pub fn dry_run<T, E>(&self, change: impl FnOnce(&mut dyn Rows, NodeId) -> Result<T, E>) -> Result<(T, Changes), E> {
-        let rows = self.state.rows();
+    /// Runs `change` on a copy of the rows in memory.
+    pub fn dry_run<T, E>(&self, change: impl FnOnce(&mut dyn Rows) -> Result<T, E>) -> Result<(T, Changes), E> {
+        let rows = self.view.rows();
         let mut overlay = Overlay::new(&*rows);
-        let found = change(&mut overlay, self.last_leader())?;
+        let found = change(&mut overlay)?;
         Ok((found, Changes(overlay.into_changes())))
     }
 
-    /// Writes this state with `changes` into `folder`, as the metadata of the node that `own` belongs to. The folder's
-    /// contents are deleted first. After an error the folder is unusable.
-    pub fn write_migrated_replica(&self, changes: &Changes, own: &Self, folder: &Path) -> Result<(), OpenError> {
-        // Only the draft of a run that broke off can be here, and the old metadata that it was made of is untouched.
-        durable::remove_folder(folder).map_err(StoreError::from)?;
-        // Use a separate guard file, so that the old folder still opens until the node has run on the new one.
-        let config = MetastoreConfig::new(folder, own.node, folder.join("guard-when-migrated.cbor"));
-        let (_, state, log) = Folders::new(&config).open_guard_and_stores(own.node, Arc::new(MachineApplier))?;
-        let live = state.view().live;
-        let last = self.write_state(changes, &live)?;
-        state.snapshots().build_from_live_state(&live)?;
-        log.continue_after_snapshot(last)?;
-        // A node that has voted in this term or a later one must not vote there again.
-        if let Some(vote) = own.log.vote
-            && vote.leader_id.term >= last.leader_id.term
-        {
-            log.append_new_group_entries_and_vote(vote, &[])?;
+    /// Writes this state into the new folder `to`, for the nodes that are behind.
+    pub fn export(&self, to: &Path) -> Result<(), StoreError> {
+        copy_database(self.view.live.path(), to)?;
+        // Such a node may have attested the erasure of a key whose row is deleted here, and still in the files.
+        let before = Live::open_and_adopt(to)?.compact_wrapped_keys()?;
+        match before.into_iter().find(|file| file.exists()) {
+            Some(path) => Err(StoreError::SnapshotFile { path, detail: "it was not compacted".to_owned() }),
+            None => Ok(()),
         }
-        // The mark comes last, after the databases are closed: it tells the next run that this folder is complete.
-        drop((live, state, log));
-        Ok(durable::replace_file(&folder.join(MARK_FILE), changes.hash_hex().as_bytes()).map_err(StoreError::from)?)
+    }
+}
+
+impl EarlierReplica {
+    /// Opens the replica read-only. Fails if the node is running.
+    pub fn open(config: &MetastoreConfig) -> Result<Self, OpenError> {
+        LogStore::check_not_in_use(&config.dir.join("raft-log"))?;
+        let state = EarlierState::open_in_metadata(&config.dir)?;
+        let first_unapplied = state.last_applied().map_or(0, |applied| applied.index + 1);
+        let log = LogTail::read(&config.dir.join("raft-log"), config.node, first_unapplied)?;
+        let guard = guard::read(&config.guard_file, config.node)?;
+        Ok(Self { node: config.node, state, log, guard })
     }
 
-    fn write_state(&self, Changes(changes): &Changes, to: &Live) -> Result<LogId, StoreError> {
-        let term = self.last_applied().map_or(0, |applied| applied.term) + TERMS_LEFT_OUT;
-        let last = raft::log_id(term, self.last_leader().0, self.applied.index() + 1);
-        let mut sum = to.copy_rows_from_checkpoint(self.state.live.path())?;
-        let rows = self.state.rows();
+    /// The last entry of the log.
+    #[must_use]
+    pub fn log_end(&self) -> Option<LogEnd> {
+        self.last_log_id().map(LogEnd::from_log_id)
+    }
+
+    /// The newest term that the node has voted in or heard of.
+    #[must_use]
+    pub fn term(&self) -> u64 {
+        let voted = self.log.vote.map_or(0, |vote| vote.leader_id.term);
+        voted.max(self.guard.term).max(self.log_end().map_or(0, |end| end.term))
+    }
+
+    /// Size and root of the checkpoint that the node cosigned last.
+    #[must_use]
+    pub const fn last_cosigned(&self) -> Option<(u64, [u8; 32])> {
+        self.guard.cosigned
+    }
+
+    /// The indexes of the entries after the state that a migration must not drop if they are committed: a change of
+    /// the members, an entry with a command that is not `dispensable`, and the last purged entry.
+    pub fn unapplied_entries(&self, dispensable: impl Fn(&Bytes) -> bool) -> Vec<u64> {
+        let purged = self.log.purged.filter(|purged| Some(*purged) > self.state.applied.last);
+        let needed = self.log.entries.iter().filter(|entry| match &entry.payload {
+            Payload::Blank => false,
+            Payload::Normal(batch) => !batch.commands.iter().all(|command| dispensable(&command.0)),
+            Payload::Membership(_) => true,
+        });
+        purged.into_iter().chain(needed.map(|entry| entry.log_id)).map(|id| id.index).collect()
+    }
+
+    /// Writes this node's new metadata into the new folder `to`: `state` with `changes`, as the result of one further
+    /// entry, which `leader` is taken to have written in `term`.
+    pub fn write_migrated(
+        &self,
+        state: &EarlierState,
+        changes: &Changes,
+        (term, leader): (u64, NodeId),
+        to: &Path,
+    ) -> Result<(), OpenError> {
+        durable::check_or_write_folder_header(&to.join("state"), "state")?;
+        let database = state_machine::select_live_folder_and_remove_others(&to.join("state"))?;
+        copy_database(state.view.live.path(), &database)?;
+        let last = raft::log_id(term, leader.0, state.applied.index() + 1);
+        changes.write(&Live::open_and_adopt(&database)?, last)?;
+        let (machine, log) = self.open_new_stores(to)?;
+        machine.snapshots().build_from_live_state(&machine.view().live)?;
+        log.continue_after_snapshot(last)?;
+        Ok(self.keep_own_term(&log)?)
+    }
+
+    /// Writes metadata without a state into the new folder `to`, so that the node takes a snapshot from its leader.
+    ///
+    /// A voter must not forget what it has acknowledged. But all that this one did is in the migrated state, and no
+    /// node without that state can be elected. So its guard stops asking for the earlier log.
+    pub fn write_empty(&self, guard_file: &Path, to: &Path) -> Result<(), OpenError> {
+        let (_, log) = self.open_new_stores(to)?;
+        self.keep_own_term(&log)?;
+        let guard = Guard::open(guard_file, self.node, false)?;
+        // A log that was set back is not excused: it may lack entries of the migrated cluster.
+        guard.check_no_rollback(log.vote()?, self.last_log_id())?;
+        Ok(guard.forget_log_position().map_err(StoreError::from)?)
+    }
+
+    fn last_log_id(&self) -> Option<raft::LogId> {
+        let last = self.log.entries.last().map(|entry| entry.log_id);
+        last.max(self.log.purged).max(self.state.applied.last)
+    }
+
+    fn open_new_stores(&self, folder: &Path) -> Result<(StateMachine, LogStore), OpenError> {
+        // The node's own guard is left alone, so that the earlier folder opens until the node has run on the new one.
+        let config = MetastoreConfig::new(folder, self.node, folder.join("guard-when-migrated.cbor"));
+        Guard::open(&config.guard_file, self.node, true)?;
+        let (_, state, log) = Folders::new(&config).open_guard_and_stores(self.node, Arc::new(MachineApplier))?;
+        Ok((state, log))
+    }
+
+    /// A node must not vote again in a term that it has seen.
+    fn keep_own_term(&self, log: &LogStore) -> Result<(), StoreError> {
+        if log.vote()?.is_some_and(|vote| vote.leader_id.term > self.term()) {
+            return Ok(());
+        }
+        log.append_new_group_entries_and_vote(Vote::new(self.term() + 1, self.node.0), &[])
+    }
+}
+
+impl Changes {
+    /// A hash that identifies these changes.
+    #[must_use]
+    pub fn hash(&self) -> [u8; 32] {
+        let changes: Vec<_> = self.0.iter().map(|((table, key), value)| (table.0, key, value)).collect();
+        blake3::hash(&crate::encoding::to_bytes(&changes)).into()
+    }
+
+    #[must_use]
+    pub fn row_count(&self) -> usize {
+        self.0.len()
+    }
+
+    fn write(&self, live: &Live, last: raft::LogId) -> Result<(), StoreError> {
+        let mut applied = live.read_applied()?;
         let mut all = Vec::new();
-        for ((table, key), new) in changes {
-            let old = rows.read(*table, key).map_err(|source| StoreError::Apply { index: last.index, source })?;
-            old.iter().for_each(|old| sum.subtract_row(*table, key, old));
-            new.iter().for_each(|new| sum.add_row(*table, key, new));
+        for ((table, key), new) in &self.0 {
+            let old = live.read_row(*table, key)?;
+            old.iter().for_each(|old| applied.sum.subtract_row(*table, key, old));
+            new.iter().for_each(|new| applied.sum.add_row(*table, key, new));
             all.push(Change { table: *table, key: key.clone(), old, new: new.clone() });
         }
-        to.write_entry_changes(&all, &Applied { last: Some(last), membership: self.applied.membership.clone(), sum })?;
-        to.flush()?;
-        Ok(last)
-    }
-
-    fn last_leader(&self) -> NodeId {
-        self.applied.last.map_or(self.node, |last| NodeId(last.leader_id.node_id))
+        applied.last = Some(last);
+        live.write_entry_changes(&all, &applied)?;
+        live.flush()
     }
 }
 
-/// Whether a folder holds metadata of data version 1.
-#[must_use]
-pub fn has_data_version_1(folder: &Path) -> bool {
-    durable::has_data_version_1(&folder.join("raft-log"), "raft-log")
+/// Copies a closed database durably. Its large files are shared where both folders are on one file system.
+pub fn copy_database(from: &Path, to: &Path) -> Result<(), StoreError> {
+    durable::create_folder(to)?;
+    Ok(snapshot::link_or_copy_files(from, to, list_database_files(from)?.iter().map(String::as_str))?)
 }
 
-/// The [name](Changes::hash_hex) of the changes that this folder was migrated with; `None` if it was not migrated, or the
-/// migration did not finish.
-pub fn read_migration_mark(folder: &Path) -> Result<Option<String>, StoreError> {
-    Ok(durable::read_file(&folder.join(MARK_FILE))?.map(|mark| String::from_utf8_lossy(&mark).into_owned()))
+/// A hash of the names and bytes of a closed database's files.
+pub fn hash_database(folder: &Path) -> Result<[u8; 32], StoreError> {
+    let names = list_database_files(folder)?;
+    let files: Result<Vec<_>, _> = names.iter().map(|name| snapshot::hash_file(&folder.join(name), name)).collect();
+    Ok(blake3::hash(&crate::encoding::to_bytes(&files?)).into())
+}
+
+fn list_database_files(folder: &Path) -> Result<Vec<String>, StoreError> {
+    let mut names = durable::list_entry_names(folder)?;
+    names.retain(|name| name != "LOCK" && !name.starts_with("LOG"));
+    Ok(names)
 }

@@ -110,7 +110,7 @@ impl SnapshotFolder {
     pub(crate) fn unpack_to_state_folder(&self, to: &Path) -> Result<(), StoreError> {
         durable::remove_folder(to)?;
         durable::create_folder(to)?;
-        link_or_copy_files(&self.path.join(DB_FOLDER), to, &self.manifest)?;
+        link_or_copy_files(&self.path.join(DB_FOLDER), to, self.manifest.files.iter().map(|file| file.name.as_str()))?;
         Ok(durable::sync(to)?)
     }
 
@@ -339,7 +339,8 @@ impl Snapshots {
     /// Makes a snapshot of another folder this node's own.
     pub(crate) fn import(&self, foreign: &SnapshotFolder) -> Result<Arc<SnapshotFolder>, StoreError> {
         let reception = self.begin_reception(&foreign.encoded_manifest())?;
-        link_or_copy_files(&foreign.path.join(DB_FOLDER), &reception.draft.join(DB_FOLDER), &reception.manifest)?;
+        let names = reception.manifest.files.iter().map(|file| file.name.as_str());
+        link_or_copy_files(&foreign.path.join(DB_FOLDER), &reception.draft.join(DB_FOLDER), names)?;
         self.store_received(&reception.load_and_verify_rows()?, None)
     }
 
@@ -511,7 +512,7 @@ fn build_manifest(applied: &Applied, number: u64, files: Vec<FileRow>) -> Manife
     }
 }
 
-fn hash_file(path: &Path, name: &str) -> Result<FileRow, StoreError> {
+pub(crate) fn hash_file(path: &Path, name: &str) -> Result<FileRow, StoreError> {
     let read = || {
         let mut file = File::open(path)?;
         let mut hasher = blake3::Hasher::new();
@@ -530,12 +531,16 @@ fn hash_file(path: &Path, name: &str) -> Result<FileRow, StoreError> {
     Ok(FileRow { name: name.to_owned(), size_bytes, blake3 })
 }
 
-fn link_or_copy_files(from: &Path, to: &Path, manifest: &ManifestRow) -> Result<(), FileError> {
-    for file in &manifest.files {
-        let source = from.join(&file.name);
-        let target = to.join(&file.name);
+pub(crate) fn link_or_copy_files<'a>(
+    from: &Path,
+    to: &Path,
+    names: impl Iterator<Item = &'a str>,
+) -> Result<(), FileError> {
+    for name in names {
+        let source = from.join(name);
+        let target = to.join(name);
         // SST files are immutable. RocksDB may append to its other files, so they are copied.
-        if file.name.ends_with(".sst") {
+        if name.ends_with(".sst") {
             durable::link_or_copy(&source, &target)?;
         } else {
             durable::copy_and_sync(&source, &target)?;

@@ -21,6 +21,7 @@ pub(crate) mod key_device;
 mod key_erasure;
 mod losses;
 mod members;
+mod migration;
 mod orphans;
 mod pings;
 mod placement;
@@ -136,6 +137,7 @@ pub(crate) fn start_all(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: 
     jobs.spawn("series", series::keep_carrying_out_disposal_batches(Arc::clone(node)));
     jobs.spawn("placement", placement::keep_tracking_outages_and_moves(Arc::clone(node)));
     jobs.spawn("key erasure", key_erasure::run(Arc::clone(node), config.meta_dir.with_file_name("rotated")));
+    jobs.spawn_finite("migration", migration::delete_leftovers_once_committed(Arc::clone(node), config.clone()));
     jobs.spawn("key device", key_device::keep_unwrapping_keys_with_device(Arc::clone(node), config.clone()));
     jobs.spawn("rotation", rotation::run(Arc::clone(node), config.clone()));
     jobs.spawn("upgrade", upgrade::fill_indexes_and_export_gauges(Arc::clone(node)));

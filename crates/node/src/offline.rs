@@ -73,6 +73,9 @@ pub struct Survey {
     #[n(7)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub disks: Vec<DiskId>,
+    /// The end of a log that an earlier release wrote, and that this program cannot apply.
+    #[n(8)]
+    pub earlier_end: Option<LogEnd>,
 }
 
 /// The extent of a node's metadata.
@@ -145,7 +148,9 @@ pub fn build_signed_survey(config: &Config, sealing_key: [u8; 32]) -> anyhow::Re
         known.push(known_ledger_from_head(config.node.to_string(), TreeHead { size, root: TreeHash::new(root) }));
     }
     let cluster = genesis.create.cluster.cluster;
-    let survey = Survey { cluster, node: config.node, metadata, trouble, known, sealing_key, term, disks };
+    // Metadata that does not open is named as the trouble above.
+    let earlier_end = migration::read_earlier_log_end(config).ok().flatten();
+    let survey = Survey { cluster, node: config.node, metadata, trouble, known, sealing_key, term, disks, earlier_end };
     let form = encode(&survey);
     let signature = home::open_clock_key(config, &own)?.sign(&survey_bytes_to_sign(&form));
     Ok((survey, encode(&Signed { survey: form.into(), signature: signature.into() })))
@@ -267,6 +272,9 @@ fn plan_from_surveys(
     if let Some((other, _)) = newer {
         check_key_unwraps_items(rows, &wanted.kek)?;
         return Ok(PlanOrReferral::There(other.node, other.sealing_key));
+    }
+    if let Some(other) = surveys.iter().find(|survey| survey.earlier_end > Some(newest.end)) {
+        bail!(msg!("restore-needs-earlier-release", node = other.node).into_error());
     }
     let head = tree::head(rows)?;
     let (known, missed_by) = longest_known_ledger(rows, head, &surveys, &wanted.checkpoints)?;
@@ -558,6 +566,7 @@ mod tests {
             sealing_key: [0x22; 32],
             term: 9,
             disks: Vec::new(),
+            earlier_end: None,
         };
         let cluster = "c1".repeat(16);
         let root = "aa".repeat(32);

@@ -13,16 +13,16 @@ use futures::{
 };
 use strongroom_engine::{Catalog, Engine, ShardStores};
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, VerifierKey};
-use strongroom_machine::{Genesis, policies, rules};
+use strongroom_machine::{Genesis, policies};
 use strongroom_metastore::{
-    FormatError, Metastore, MetastoreConfig,
+    Metastore, MetastoreConfig,
     catalog::{MachineApplier, RaftCatalog, VoterSecrets},
     signers::ClusterSigners,
 };
 use strongroom_net::{listen::AcceptLimits, pki, tuning::NetTuning};
 use strongroom_shardstore::file_system_space;
 use strongroom_topology::{NodeKind, NodeRow};
-use strongroom_types::{ToMessage, msg, rows::Rows};
+use strongroom_types::{msg, rows::Rows};
 use tokio::sync::watch;
 
 use crate::{
@@ -92,6 +92,7 @@ fn run_either_kind_boxed(
     mut shutdown: BoxFuture<'_, ()>,
 ) -> LocalBoxFuture<'_, anyhow::Result<Ended>> {
     Box::pin(async move {
+        offline::migration::finish_interrupted_switch(&config)?;
         kind::mark_former_storage(&config);
         let ended = if kind::is_storage_node(&config)? {
             Box::pin(storage::run(config, listeners, &mut shutdown)).await?
@@ -206,11 +207,8 @@ struct Opened {
 }
 
 async fn open_catalogue_node(config: &Config) -> anyhow::Result<Opened> {
-    // Check before anything is written: the old release must find its data unchanged.
-    ensure!(
-        !offline::migration::is_needed(config),
-        FormatError::Version1 { path: config.meta_dir.clone() }.to_message().into_error()
-    );
+    // Check before anything is written: the earlier release must find its data unchanged.
+    offline::migration::require_current_metadata(config)?;
     let member::Opened { member, own, client_tls, peer_tls, spare_channels } =
         member::check_identity_and_open_disks(config, NodeKind::Catalogue).await?;
     let Member { genesis, system, local, renewing, peers_pem, .. } = &*member;
@@ -237,7 +235,6 @@ async fn open_catalogue_node(config: &Config) -> anyhow::Result<Opened> {
     let voters_room = VotersSpace::default();
     let door = Door { catalog: Arc::clone(&catalog) as Arc<dyn Catalog>, room: voters_room.clone() };
     let engine = Engine::new(config.node, Arc::new(door), Arc::clone(&shards), system.clone(), Arc::default());
-    rules::check_rows_are_current(&*metastore.local_view().rows())?;
     let node = Arc::new(Node::new(NodeParts {
         member: Arc::clone(&member),
         begins_anew: was_told_of_restore && is_empty,
@@ -314,13 +311,13 @@ pub(crate) fn check_log_key(
     let names = |policy: &str| policy.lines().any(|line| line == named);
     let steps = policies::read_changes(rows).context("could not read the policies")?;
     let restored = read_restore_order(config)?;
-    // A node that joined later and has no metadata yet cannot check this.
+    // A node that joined later or has missed an upgrade, and has no metadata yet, cannot check this.
     let is_empty = policies::current_policy_text(rows).context("could not read the policies")?.is_none();
     ensure!(
         names(&genesis.create.cluster.policy)
             || steps.iter().any(|step| names(&step.after))
             || restored.is_some_and(|order| names(&order.plan.policy) || !order.plan.voters.contains(&config.node))
-            || is_empty && config.registration.is_some(),
+            || is_empty && (config.registration.is_some() || offline::migration::has_leftovers(config)),
         "the log key of {} is not one that a policy of the cluster names; where a restore was broken off here, say `strongroom node \
          restore` again",
         config.node

@@ -73,7 +73,8 @@ impl Backup {
 }
 
 async fn write_backup(globals: &Globals, folder: &Path, keep_ms: i64) -> Result<(), Failure> {
-    let client = globals.connect_client(UsualRole::Ops)?;
+    // An upgrade begins with a backup, when this machine may have the new program already.
+    let client = globals.connect_client(UsualRole::Ops)?.at_any_release();
     let output = globals.output();
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let place = format!(

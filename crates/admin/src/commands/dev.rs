@@ -185,6 +185,7 @@ fn read_profiles(files: &[PathBuf]) -> Result<Vec<(Profile, String)>, Failure> {
 
 async fn start_nodes(which: &Which, output: Output) -> Result<(), Failure> {
     let cluster = DevFolder::open(&which.dir)?;
+    migration::migrate_if_needed(cluster.nodes().map(|node| node.config_file()), output)?;
     for name in &which.nodes {
         process::start(&cluster.node(name)?)?;
     }

@@ -29,17 +29,13 @@ use strongroom_custody::{
     request::package,
     signed_decision,
 };
-use strongroom_ledger::tree;
 use strongroom_machine::{
-    CommandEnvelope, NodeRequest, genesis::TrustAnchors, key_ring, machine, migration, readings, registrations,
-    restore, rotation,
+    CommandEnvelope, NodeRequest, genesis::TrustAnchors, key_ring, machine, readings, registrations, restore, rotation,
 };
 use strongroom_topology::Registration;
 use strongroom_types::{
     ArchiveSettings, BatchId, ClusterId, DecisionText, DiskId, DrawCommitment, DrawId, ItemId, KeyHash, NodeId,
-    RecordSeq, RequestId, Sha256Digest, TreeHash, UnixMillis,
-    rows::{Overlay, encode},
-    signed_decision::login_nonce,
+    RecordSeq, RequestId, Sha256Digest, TreeHash, UnixMillis, rows::encode, signed_decision::login_nonce,
 };
 
 use crate::{
@@ -255,7 +251,6 @@ fn digest_lines() -> Vec<String> {
             "seed of a restore with new machines",
             &restore::restore_command(&order(RestorePlan { machines, ..sample_restore_plan() })).seed,
         ),
-        escaped_text_line("root after a migration", &migrated_root()),
     ]
 }
 
@@ -276,19 +271,6 @@ fn sample_restore_plan() -> RestorePlan {
         machines: Vec::new(),
         later_nodes: Vec::new(),
     }
-}
-
-/// Of the first ledger in the log, which is of data version 1. A node that is migrated later than the others must come to their root.
-fn migrated_root() -> TreeHash {
-    let mut root = None;
-    for_each_logged_step(&read_recorded_log(), |rows, _| {
-        if root.is_none() && tree::size(rows).expect("reads") > 0 {
-            let mut migrated = Overlay::new(rows);
-            migration::migrate_rows_from_data_version_1(&mut migrated, NODE, 7).expect("migrates");
-            root = Some(tree::head(&migrated).expect("reads").root);
-        }
-    });
-    root.expect("a ledger")
 }
 
 fn assent_line(name: &str, decision: &DecisionText) -> String {

@@ -1,256 +1,286 @@
-//! Migrates a stopped cluster from data version 1 to the current metadata.
+//! Brings the metadata of a stopped cluster from any earlier release to this one (`docs/dev/design/upgrades.md`).
 //!
 //! ```text
-//!  the newest state of all nodes ─▶ data/meta-migrating, on each node   then:  data/meta ─▶ data/meta-version-1
-//!                                                                              data/meta-migrating ─▶ data/meta
+//!  survey of each node ─▶ order, on the node with the newest state ─▶ every node holds it ─▶ each node switches
+//!
+//!  data/meta-migration   the order, and the state for a node that is behind
+//!  data/meta-migrating   the new metadata, until the switch moves it to data/meta
+//!  data/meta-migrated    the earlier metadata, until the new cluster has committed an entry
 //! ```
 //!
-//! Every node gets the same state, wherever its own log had stopped. A run reads only the old folders and does not
-//! change them. So after a power cut the next run computes the same state, and finishes the remaining steps.
+//! Every node switches to the same state, wherever its own log had stopped. The earlier metadata is never changed, and
+//! [`decide_next_step`] goes by the surveys alone, so a run that broke off can be repeated.
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-    fs::File,
-    path::PathBuf,
-};
+mod folders;
+mod order;
+mod survey;
+
+use std::fs::File;
 
 use anyhow::{Context, bail, ensure};
+use strongroom_custody::indexes;
 use strongroom_ledger::{TreeHead, tree};
-use strongroom_machine::migration::{self as rules, Migrated};
+use strongroom_machine::migration::{self as rules, Migrated, Occasion};
 use strongroom_metastore::{
-    MetastoreConfig, OpenError, StoreError,
-    migration::{self, Changes, OldReplica},
+    FormatError, MetastoreConfig, OpenError, StoreError,
+    migration::{self, Changes, EarlierFormat, EarlierReplica, EarlierState},
     offline::LogEnd,
 };
 use strongroom_shardstore::Disk;
-use strongroom_types::{Message, NodeId, TreeHash, msg, rows::Rows};
+use strongroom_types::{ClusterId, ToMessage as _, TreeHash, message::MessageError, msg, rows::Rows};
 
-use super::backup::move_durably;
-use crate::{Config, home};
+use crate::{Config, home, kind};
+use folders::Folders;
+pub(crate) use folders::{delete_leftovers, finish_interrupted_switch, has_leftovers};
+pub use order::{ORDER_FILE, Order, STATE_FOLDER};
+pub use survey::{Cut, NextStep, Position, Stage, Survey, decide_next_step};
 
-/// A planned migration. It locks its nodes against other migrations until it is dropped.
-pub struct Plan {
-    /// The node whose state every node gets.
-    pub source: NodeId,
-    /// The last entry in that state.
-    pub log_index: u64,
-    /// The number of later entries, which are dropped: ticks, checkpoints, and entries that were never committed.
-    pub dropped: u64,
+/// What a migration of one state changes.
+#[derive(Clone, Debug)]
+pub struct Outcome {
     pub migrated: Migrated,
-    /// Members of the cluster that were not named.
-    pub unnamed: Vec<NodeId>,
-    nodes: BTreeMap<NodeId, OldNode>,
-    changes: Changes,
+    /// Whether the rows that decide retention match a replay of the records. Only data version 1 is checked.
+    pub recomputes: Option<bool>,
+    pub changed_rows: usize,
+    /// The indexes that the cluster fills after its start.
+    pub indexes: Vec<&'static str>,
 }
 
-/// A node that is to be migrated.
-pub struct Step {
-    pub node: NodeId,
-    /// The last entry in the node's own state.
-    pub log_index: u64,
-    /// The folder where the node's old metadata is kept.
-    pub kept: PathBuf,
-}
-
-struct OldNode {
+/// A node on this machine. It is locked against other migrations until this is dropped.
+pub struct LocalNode {
     config: Config,
-    replica: OldReplica,
-    /// The name of the changes that the node was migrated with; `None` if it is not migrated.
-    mark: Option<String>,
-    _lock: File,
+    cluster: ClusterId,
+    /// The rules version that the cluster began with.
+    first_rules: u32,
+    folders: Folders,
+    _lock: Option<File>,
 }
 
-/// Whether a node has metadata of version 1, or its migration was interrupted between the two renames.
-#[must_use]
-pub fn is_needed(config: &Config) -> bool {
-    migration::has_data_version_1(&config.meta_dir) || !config.meta_dir.exists() && draft_path(config).exists()
+/// The format of a node's metadata, if it needs a migration.
+pub fn read_earlier_format(config: &Config) -> anyhow::Result<Option<EarlierFormat>> {
+    let Some(format) = migration::read_earlier_format(&config.meta_dir) else { return Ok(None) };
+    // A node that is becoming a storage node deletes its metadata at the next start.
+    Ok((!kind::is_storage_node(config)?).then_some(format))
 }
 
-/// Plans the migration of the nodes that need it; `None` if none does. Changes nothing. Fails if a node is running, no
-/// majority of the voters is named, or no node has applied an entry that may have been acknowledged.
-pub fn plan_migration(configs: Vec<Config>) -> anyhow::Result<Option<Plan>> {
-    if !configs.iter().any(is_needed) {
+/// Refuses a node whose log only the earlier release can apply.
+pub(crate) fn require_current_metadata(config: &Config) -> anyhow::Result<()> {
+    let refusal = FormatError::Earlier { path: config.meta_dir.clone() };
+    ensure!(read_earlier_format(config)?.is_none(), refusal.to_message().into_error());
+    Ok(())
+}
+
+/// The last log entry of a stopped node that has metadata of an earlier release.
+pub(super) fn read_earlier_log_end(config: &Config) -> anyhow::Result<Option<LogEnd>> {
+    if read_earlier_format(config)?.is_none() {
         return Ok(None);
     }
-    let nodes = open_old_nodes(configs)?;
-    let (applied, source) = choose_source(&nodes)?;
-    let ends = nodes.values().rev().filter_map(|node| Some((node.replica.log_end()?, node)));
-    let (end, longest) = ends.max_by_key(|(end, _)| *end).unwrap_or((applied, source));
-    let members = source.replica.members();
-    let mut committed_max = u64::MAX;
-    for voters in &members.sets {
-        committed_max = committed_max.min(majority_log_index_max(&nodes, voters)?);
-    }
-    // Every committed entry is in the newest log of any majority. An entry that no majority can have was never
-    // acknowledged.
-    let undecided = longest.replica.commands_in_range(applied.index + 1..=committed_max);
-    if !undecided.is_some_and(|commands| commands.iter().all(|command| rules::is_housekeeping(command))) {
-        return Err(needs_old_release_error(msg!("migration-log-has-unapplied", node = longest.config.node)));
-    }
-    let (migrated, changes) = source.replica.dry_run(|rows, leader| {
-        nodes
-            .values()
-            .filter(|node| node.mark.is_none())
-            .try_for_each(|node| node.check_ledger_extends_verified(rows))?;
-        anyhow::Ok(rules::migrate_rows_from_data_version_1(rows, leader, applied.index)?)
-    })?;
-    let name = changes.hash_hex();
-    if let Some(other) = nodes.values().find(|node| node.mark.as_ref().is_some_and(|mark| *mark != name)) {
-        bail!(msg!("migration-of-other-state", node = other.config.node).into_error());
-    }
-    let unnamed = members.voters.union(&members.learners).copied().filter(|node| !nodes.contains_key(node)).collect();
-    let source = source.config.node;
-    let log_index = applied.index;
-    let dropped = end.index.saturating_sub(applied.index);
-    Ok(Some(Plan { source, log_index, dropped, migrated, unnamed, nodes, changes }))
+    Ok(EarlierReplica::open(&MetastoreConfig::new(&config.meta_dir, config.node, &config.keys.guard))?.log_end())
 }
 
-/// The node whose state every node gets, and the last entry in that state. This is the newest state, unless an earlier
-/// run chose another, which some node may already have.
-fn choose_source(nodes: &BTreeMap<NodeId, OldNode>) -> anyhow::Result<(LogEnd, &OldNode)> {
-    let mut states: Vec<_> = nodes.values().filter_map(|node| Some((node.replica.last_applied()?, node))).collect();
-    states.sort_by_key(|(applied, _)| Reverse(*applied));
-    let newest = *states.first().ok_or_else(|| needs_old_release_error(msg!("migration-log-never-applied")))?;
-    let mut taken = nodes.values().find_map(|node| Some((node, node.mark.clone()?)));
-    let members = newest.1.replica.members();
-    if members.voters.union(&members.learners).any(|member| !nodes.contains_key(member)) {
-        // A finished draft shows that a node which is not named may have been switched over.
-        for node in nodes.values() {
-            taken = taken.or(migration::read_migration_mark(&draft_path(&node.config))?.map(|mark| (node, mark)));
+impl LocalNode {
+    pub fn lock(config: Config) -> anyhow::Result<Self> {
+        let genesis = home::read_genesis(&config.genesis)?;
+        let lock = File::open(config.meta_dir.with_file_name(".")).ok();
+        if let Some(lock) = &lock {
+            lock.try_lock().with_context(|| msg!("migration-already-running", node = config.node).into_error())?;
         }
-    }
-    let Some((marked, mark)) = taken else { return Ok(newest) };
-    for (applied, node) in states {
-        let (_, changes) = node.replica.dry_run(|rows, leader| {
-            anyhow::Ok(rules::migrate_rows_from_data_version_1(rows, leader, applied.index)?)
-        })?;
-        if changes.hash_hex() == mark {
-            return Ok((applied, node));
-        }
-    }
-    bail!(msg!("migration-source-not-named", node = marked.config.node).into_error())
-}
-
-impl Plan {
-    /// The nodes that are not migrated yet.
-    pub fn remaining_steps(&self) -> impl Iterator<Item = Step> {
-        self.unmigrated_nodes().map(|node| Step {
-            node: node.config.node,
-            log_index: node.replica.last_applied().map_or(0, |applied| applied.index),
-            kept: old_metadata_path(&node.config),
+        finish_interrupted_switch(&config)?;
+        Ok(Self {
+            cluster: genesis.create.cluster.cluster,
+            first_rules: genesis.first_rules_version(),
+            folders: Folders::of(&config),
+            config,
+            _lock: lock,
         })
     }
 
-    /// Migrates the remaining nodes. After an error a new plan resumes.
-    pub fn carry_out(self) -> anyhow::Result<()> {
-        let source = &self.nodes[&self.source].replica;
-        for node in self.unmigrated_nodes() {
-            // Once the old folder was moved, the draft is complete and must stay: it keeps the node from starting
-            // empty.
-            let is_written = !node.config.meta_dir.exists();
-            if !is_written
-                || migration::read_migration_mark(&draft_path(&node.config))? != Some(self.changes.hash_hex())
-            {
-                let written = source.write_migrated_replica(&self.changes, &node.replica, &draft_path(&node.config));
-                written.with_context(|| {
-                    msg!("path-write-failed", path = draft_path(&node.config).display()).into_error()
-                })?;
+    #[must_use]
+    pub const fn config(&self) -> &Config {
+        &self.config
+    }
+
+    #[must_use]
+    pub const fn cluster(&self) -> ClusterId {
+        self.cluster
+    }
+
+    /// Migrates the node's own state in memory. The node may be running. `None` if there is nothing to migrate.
+    pub fn rehearse(&self) -> anyhow::Result<Option<Outcome>> {
+        let Some(format) = read_earlier_format(&self.config)? else { return Ok(None) };
+        self.folders.check_switch_is_possible()?;
+        let state = EarlierState::open_in_metadata(&self.config.meta_dir).with_context(|| self.unreadable())?;
+        let Some(applied) = state.last_applied() else { return Ok(None) };
+        let occasion = Occasion { node: self.config.node, log_index: applied.index, operator: None };
+        Ok(Some(migrate_in_memory(&state, format, &occasion)?.0))
+    }
+
+    /// Changes nothing. Fails if the node runs on metadata of an earlier release.
+    pub fn survey(&self) -> anyhow::Result<Survey> {
+        let held = Order::read(&self.folders.order)?;
+        let (stage, order) = match (self.open_earlier_replica()?, self.folders.read_mark()?) {
+            (Some((replica, format)), _) => {
+                let position = self.position(&replica, format)?;
+                let order = held.filter(|order| order.still_fits(self.config.node, &position));
+                (Stage::Earlier(position), order)
             }
-        }
-        let configs: Vec<_> = self.unmigrated_nodes().map(|node| &node.config).collect();
-        for config in configs {
-            if config.meta_dir.exists() {
-                move_durably(&config.meta_dir, &old_metadata_path(config))?;
-            }
-            move_durably(&draft_path(config), &config.meta_dir)?;
-        }
-        Ok(())
-    }
-
-    fn unmigrated_nodes(&self) -> impl Iterator<Item = &OldNode> {
-        self.nodes.values().filter(|node| node.mark.is_none())
-    }
-}
-
-/// The highest index that a majority of the voters' logs may reach. A voter that is not named may have any index.
-fn majority_log_index_max(nodes: &BTreeMap<NodeId, OldNode>, voters: &BTreeSet<NodeId>) -> anyhow::Result<u64> {
-    let named = voters.iter().filter_map(|voter| nodes.get(voter));
-    let mut ends: Vec<_> = named.map(|node| node.replica.log_end().map_or(0, |end| end.index)).collect();
-    let named = ends.len();
-    let all = voters.len();
-    ensure!(named > all / 2, msg!("migration-voters-missing", count = named, voters = all).into_error());
-    ends.sort_unstable();
-    Ok(ends[(all - 1) / 2])
-}
-
-/// Opens the nodes that have version 1 metadata, in place or already moved aside.
-fn open_old_nodes(configs: Vec<Config>) -> anyhow::Result<BTreeMap<NodeId, OldNode>> {
-    let mut nodes = BTreeMap::new();
-    let mut cluster = None;
-    for config in configs {
-        let node = config.node;
-        let genesis = home::read_genesis(&config.genesis)?.digest();
-        let (first, its_genesis) = *cluster.get_or_insert((node, genesis));
-        ensure!(genesis == its_genesis, msg!("migration-other-cluster", node, first).into_error());
-        ensure!(!nodes.contains_key(&node), msg!("migration-node-named-twice", node).into_error());
-        nodes.extend(OldNode::open(config)?.map(|old| (node, old)));
-    }
-    Ok(nodes)
-}
-
-impl OldNode {
-    fn open(config: Config) -> anyhow::Result<Option<Self>> {
-        let node = config.node;
-        let kept = old_metadata_path(&config);
-        let mark = migration::read_migration_mark(&config.meta_dir)?;
-        let folder = match (migration::has_data_version_1(&config.meta_dir), migration::has_data_version_1(&kept)) {
-            (false, false) => return Ok(None),
-            (true, false) => &config.meta_dir,
-            (false, true) if mark.is_some() || !config.meta_dir.exists() => &kept,
-            (_, true) => bail!(
-                msg!(
-                    "migration-two-metadata-folders",
-                    path = config.meta_dir.display(),
-                    other_path = kept.display(),
-                    node
-                )
-                .into_error()
-            ),
+            (None, Some(mark)) => (Stage::Switched, held.filter(|order| mark == order.id())),
+            (None, None) => (Stage::Unconcerned, None),
         };
-        let lock = File::open(folder.with_file_name("."))?;
-        lock.try_lock().with_context(|| msg!("migration-already-running", node).into_error())?;
-        let replica = match OldReplica::open(&MetastoreConfig::new(folder, node, &config.keys.guard)) {
+        let order_folder = std::path::absolute(&self.folders.order)?.display().to_string();
+        Ok(Survey { cluster: self.cluster, node: self.config.node, stage, order, order_folder })
+    }
+
+    /// What a migration of this node's state would change, as the source of `cut`.
+    pub fn plan(&self, cut: &Cut, operator: Option<&str>) -> anyhow::Result<Outcome> {
+        let (replica, format) = self.require_earlier_replica()?;
+        Ok(migrate_in_memory(&replica.state, format, &cut.to_occasion(operator))?.0)
+    }
+
+    /// Writes the order and the state, as the source of `cut`.
+    pub fn write_order(&self, cut: &Cut, operator: Option<&str>) -> anyhow::Result<Order> {
+        let (replica, format) = self.require_earlier_replica()?;
+        ensure!(replica.state.last_applied() == Some(cut.entry), self.has_run());
+        // Other nodes may hold that order already. A second one, in another's name, would give them other rows.
+        if let Some(held) = Order::read(&self.folders.order)?.filter(|held| held.cut == *cut) {
+            return Ok(held);
+        }
+        let occasion = cut.to_occasion(operator);
+        let (_, changes) = migrate_in_memory(&replica.state, format, &occasion)?;
+        self.folders.clear_order()?;
+        let exported = self.folders.order.join(STATE_FOLDER);
+        replica.state.export(&exported)?;
+        let files = migration::hash_database(&exported)?;
+        let order = Order { cut: cut.clone(), occasion, changes: changes.hash(), files };
+        order.write(&self.folders.order)?;
+        Ok(order)
+    }
+
+    /// Takes the order from a source on this machine, and the state if this node is behind.
+    pub fn copy_order(&self, order: &Order, source: &Self) -> anyhow::Result<()> {
+        self.folders.clear_order()?;
+        if order.cut.is_behind(self.config.node) {
+            migration::copy_database(&source.folders.order.join(STATE_FOLDER), &self.folders.order.join(STATE_FOLDER))?;
+        }
+        order.write(&self.folders.order)
+    }
+
+    /// Fails where [`Self::switch`] would refuse. Changes nothing.
+    pub fn check_switch(&self, order: &Order) -> anyhow::Result<()> {
+        self.folders.check_switch_is_possible()?;
+        self.with_migrated_state(order, |_, _, _| Ok(()))
+    }
+
+    /// Gives the node the migrated state. The node must hold the order.
+    pub fn switch(&self, order: &Order) -> anyhow::Result<()> {
+        self.with_migrated_state(order, |replica, state, changes| {
+            self.folders.replace_metadata(Some(order.id()), |draft| {
+                Ok(replica.write_migrated(state, changes, (order.cut.term, order.cut.source), draft)?)
+            })
+        })
+    }
+
+    /// Leaves the node without a state, so that it takes a snapshot from the migrated cluster.
+    pub fn switch_without_state(&self) -> anyhow::Result<()> {
+        let (replica, _) = self.require_earlier_replica()?;
+        self.folders.clear_order()?;
+        self.folders.replace_metadata(None, |draft| Ok(replica.write_empty(&self.config.keys.guard, draft)?))
+    }
+
+    /// Checks that this node can follow the order, and passes on the state that it names, with the changes to it.
+    fn with_migrated_state(
+        &self,
+        order: &Order,
+        then: impl FnOnce(&EarlierReplica, &EarlierState, &Changes) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        let node = self.config.node;
+        let (replica, format) = self.require_earlier_replica()?;
+        ensure!(order.still_fits(node, &self.position(&replica, format)?), self.has_run());
+        let exported = if order.cut.is_behind(node) { Some(self.open_exported_state(order)?) } else { None };
+        let state = exported.as_ref().unwrap_or(&replica.state);
+        state.dry_run(|rows| self.check_ledger_extends_verified(&replica, rows))?;
+        let (_, changes) = migrate_in_memory(state, format, &order.occasion)?;
+        ensure!(changes.hash() == order.changes, msg!("migration-other-result", node).into_error());
+        then(&replica, state, &changes)
+    }
+
+    fn position(&self, replica: &EarlierReplica, format: EarlierFormat) -> anyhow::Result<Position> {
+        let members = replica.state.members();
+        let (stored_rules, _) = replica.state.dry_run(|rows| strongroom_machine::rules::stored_version(rows))?;
+        let (records, _) = replica.state.dry_run(|rows| tree::size(rows))?;
+        Ok(Position {
+            format,
+            rules: stored_rules.max(self.first_rules),
+            applied: replica.state.last_applied(),
+            digest: replica.state.digest(),
+            log_end: replica.log_end(),
+            term: replica.term(),
+            unapplied: replica.unapplied_entries(|command| rules::is_housekeeping(command)),
+            voter_sets: members.sets,
+            learners: members.learners,
+            records,
+            records_verified: self.verified_heads(replica).map(|head| head.size).max().unwrap_or(0),
+        })
+    }
+
+    fn open_earlier_replica(&self) -> anyhow::Result<Option<(EarlierReplica, EarlierFormat)>> {
+        let Some(format) = read_earlier_format(&self.config)? else { return Ok(None) };
+        let node = self.config.node;
+        match EarlierReplica::open(&MetastoreConfig::new(&self.config.meta_dir, node, &self.config.keys.guard)) {
             Err(OpenError::Store(StoreError::InUse)) => bail!(msg!("node-must-be-stopped", node).into_error()),
-            opened => opened.with_context(|| msg!("path-unreadable", path = folder.display()).into_error())?,
-        };
-        Ok(Some(Self { config, replica, mark, _lock: lock }))
+            opened => Ok(Some((opened.with_context(|| self.unreadable())?, format))),
+        }
     }
 
-    /// Refuses a ledger that does not extend the tree heads that this node has cosigned or its disks have verified.
-    fn check_ledger_extends_verified(&self, rows: &dyn Rows) -> anyhow::Result<()> {
-        let cosigned = self.replica.last_cosigned().map(|(size, root)| TreeHead { size, root: TreeHash::new(root) });
+    fn require_earlier_replica(&self) -> anyhow::Result<(EarlierReplica, EarlierFormat)> {
+        self.open_earlier_replica()?.with_context(|| self.has_run())
+    }
+
+    fn open_exported_state(&self, order: &Order) -> anyhow::Result<EarlierState> {
+        let folder = self.folders.order.join(STATE_FOLDER);
+        let is_whole = migration::hash_database(&folder).is_ok_and(|hash| hash == order.files);
+        let incomplete = msg!("migration-state-incomplete", path = folder.display(), source = order.cut.source);
+        ensure!(is_whole, incomplete.into_error());
+        Ok(EarlierState::open(&folder)?)
+    }
+
+    /// The tree heads that this node has cosigned or its disks have verified.
+    fn verified_heads(&self, replica: &EarlierReplica) -> impl Iterator<Item = TreeHead> {
+        let cosigned = replica.last_cosigned().map(|(size, root)| TreeHead { size, root: TreeHash::new(root) });
         let trusts = self.config.disks.iter().filter_map(|disk| Disk::read_trust(&disk.path).ok().flatten());
-        for head in trusts.map(|trust| trust.newest).chain(cosigned).filter(|head| head.size > 0) {
-            if head.size > tree::size(rows)? || tree::root_at_size(rows, head.size)? != head.root {
-                return Err(needs_old_release_error(msg!(
-                    "migration-verified-records-absent",
-                    node = self.config.node
-                )));
-            }
+        trusts.map(|trust| trust.newest).chain(cosigned).filter(|head| head.size > 0)
+    }
+
+    fn check_ledger_extends_verified(&self, replica: &EarlierReplica, rows: &dyn Rows) -> anyhow::Result<()> {
+        for head in self.verified_heads(replica) {
+            let extends = head.size <= tree::size(rows)? && tree::root_at_size(rows, head.size)? == head.root;
+            ensure!(extends, msg!("migration-other-ledger", node = self.config.node).into_error());
         }
         Ok(())
     }
+
+    fn unreadable(&self) -> MessageError {
+        msg!("path-unreadable", path = self.config.meta_dir.display()).into_error()
+    }
+
+    fn has_run(&self) -> MessageError {
+        msg!("migration-node-has-run", node = self.config.node).into_error()
+    }
 }
 
-fn needs_old_release_error(what: Message) -> anyhow::Error {
-    anyhow::anyhow!(msg!("migration-needs-old-release", problem = what).into_error())
-}
-
-fn draft_path(config: &Config) -> PathBuf {
-    config.meta_dir.with_file_name("meta-migrating")
-}
-
-fn old_metadata_path(config: &Config) -> PathBuf {
-    config.meta_dir.with_file_name("meta-version-1")
+fn migrate_in_memory(
+    state: &EarlierState,
+    format: EarlierFormat,
+    occasion: &Occasion,
+) -> anyhow::Result<(Outcome, Changes)> {
+    let ((migrated, recomputes, indexes), changes) = state.dry_run(|rows| {
+        let recomputes = match format {
+            EarlierFormat::DataVersion1 => Some(rules::migrate_from_data_version_1(rows, occasion)?),
+            EarlierFormat::EarlierRules => None,
+        };
+        let migrated = rules::migrate_rows(rows, occasion)?;
+        let indexes = indexes::list_unfilled(rows)?.into_iter().map(|(index, _)| index.name).collect();
+        anyhow::Ok((migrated, recomputes, indexes))
+    })?;
+    Ok((Outcome { migrated, recomputes, changed_rows: changes.row_count(), indexes }, changes))
 }

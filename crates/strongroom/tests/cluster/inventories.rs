@@ -63,18 +63,12 @@ printf 'done\ndown\nDo not shut down'; PATH=$PWD/$2:$PATH exec sh -c "$3""#,
 
     /// Writes `s.deb`.
     fn build_deb_package(&self, version: &str) {
-        let mut control =
-            "Package: strongroom\nVersion: 1\nArchitecture: mock\nMaintainer: none\nDescription: none\n".to_owned();
-        let mut program = format!("echo 'strongroom {version}'");
-        if !EARLIER.contains(&version) {
-            control += &format!("Strongroom-Version: strongroom {version}\n");
-            "exit 1".clone_into(&mut program);
+        let line = format!("strongroom {version}");
+        if EARLIER.contains(&version) {
+            build_deb_package(&self.0.scratch_path(""), None, &format!("echo '{line}'"));
+        } else {
+            build_deb_package(&self.0.scratch_path(""), Some(&line), "exit 1");
         }
-        write_shell_script(&self.0.scratch_path("tree/usr/bin/strongroom"), &program);
-        write_file_with_parents(&self.0.scratch_path("tree/DEBIAN/control"), control.as_bytes());
-        let built =
-            Command::new("dpkg-deb").args(["--build", "tree", "s.deb"]).current_dir(self.0.scratch_path("")).output();
-        assert!(built.as_ref().is_ok_and(|built| built.status.success()), "{built:?}");
     }
 
     fn run(&self, line: &str) -> Output {
@@ -88,7 +82,18 @@ printf 'done\ndown\nDo not shut down'; PATH=$PWD/$2:$PATH exec sh -c "$3""#,
     }
 }
 
-fn write_shell_script(path: &Path, text: &str) {
+/// Writes `s.deb` into a folder, with this script as its program. The first releases' packages name no version.
+pub(crate) fn build_deb_package(folder: &Path, version: Option<&str>, program: &str) {
+    let mut control =
+        "Package: strongroom\nVersion: 1\nArchitecture: mock\nMaintainer: none\nDescription: none\n".to_owned();
+    control.extend(version.map(|version| format!("Strongroom-Version: {version}\n")));
+    write_shell_script(&folder.join("tree/usr/bin/strongroom"), program);
+    write_file_with_parents(&folder.join("tree/DEBIAN/control"), control.as_bytes());
+    let built = Command::new("dpkg-deb").args(["--build", "tree", "s.deb"]).current_dir(folder).output();
+    assert!(built.as_ref().is_ok_and(|built| built.status.success()), "{built:?}");
+}
+
+pub(crate) fn write_shell_script(path: &Path, text: &str) {
     write_file_with_parents(path, format!("#!/bin/sh\n{text}\n").as_bytes());
     fs::set_permissions(path, fs::Permissions::from_mode(0o755)).expect("makes it a program");
 }
@@ -146,7 +151,10 @@ fn a_bundle_goes_to_bare_machines_and_only_if_it_is_whole_and_of_this_build() {
 fn an_upgrade_restarts_a_node_that_the_cluster_knows_by_another_address() {
     let town = Town::up();
     let later = format!("99.0.0 (commit 1111111, data version 3, rules version {})", rules::CURRENT);
-    town.install_fake_binary(MACHINES[1], EARLIER[1]);
+    town.install_fake_binary(MACHINES[1], &later.replace("99.", "98."));
+    [0, 2]
+        .iter()
+        .for_each(|other| write_file_with_parents(&town.0.scratch_path(&format!("{}/off", MACHINES[*other])), b""));
     town.install_fake_binary("new", &later);
     write_shell_script(&town.0.scratch_path("bin/apt-get"), &format!("cp new/strongroom {}/", MACHINES[1]));
     write_shell_script(
@@ -161,48 +169,15 @@ fn an_upgrade_restarts_a_node_that_the_cluster_knows_by_another_address() {
             &town.0.scratch_path("strongroom/node.toml"),
             format!("node-id = {number}\n").as_bytes(),
         );
-        let done = town.upgrade(&later, "--district d2 --yes");
+        let done = town.upgrade(&later, "--yes");
         let said = String::from_utf8_lossy(&done.stderr);
-        assert!(done.status.success() && said.contains("has not joined") != is_known, "{said}");
+        assert!(said.contains("left out") && said.contains("has not joined") != is_known, "{said}");
         assert_eq!(town.0.scratch_path("restarted").exists(), is_known);
     }
 }
 
 #[test]
-fn an_upgrade_begins_with_the_duties_of_this_cluster() {
-    let town = Town::up();
-    let newer = format!("99.0.0 (commit 2222222, data version 3, rules version {})", rules::CURRENT + 1);
-    MACHINES.iter().for_each(|machine| town.install_fake_binary(machine, EARLIER[1]));
-    let duties = |flags: &str| {
-        let planned = town.upgrade(&newer, &format!("--dry-run --output json{flags}"));
-        let plan: Value = serde_json::from_slice(&planned.stdout).unwrap_or_else(|_| panic!("{planned:?}"));
-        let all = plan["duties"].as_array().expect("a list").iter();
-        all.map(|it| json!([it["duty"], it["readers"], it["applies"]])).collect::<Vec<_>>()
-    };
-    let (hold, commit) = (json!(["duty-hold", ["ops"], "yes"]), json!(["duty-commit", ["ops"], "yes"]));
-    let backups = json!(["duty-restore-backups", ["ops"], "yes"]);
-    let before = duties("");
-    assert!(
-        before.contains(&hold) && before.contains(&json!(["duty-upgrade-clients", ["ops"], "unknown"])),
-        "{before:?}"
-    );
-    assert!(before.iter().all(|it| !it.to_string().contains("restore")), "it has no archive and no backup: {before:?}");
-
-    assert!(town.run("backup write backups").status.success());
-    let after = duties(" --no-commit");
-    assert!(after.contains(&backups) && after.contains(&commit) && !after.contains(&hold), "{after:?}");
-    let chinese = String::from_utf8(town.upgrade(&newer, "--dry-run --lang zh").stderr).expect("text");
-    assert!(
-        chinese.contains("- 系统管理员：请将新版本与备份一并保存") && chinese.contains("是否适用未知"),
-        "{chinese}"
-    );
-    let records = town.0.run_for_json(&["ledger", "records", "--limit", "1000"]);
-    let is_refusal = |record: &&Value| record["result"] != "done";
-    assert_eq!(records.as_array().expect("a list").iter().find(is_refusal), None);
-}
-
-#[test]
-fn another_build_is_not_deployed_to_and_an_earlier_one_is_installed_only_on_request() {
+fn another_build_is_not_deployed_to_and_one_with_earlier_rules_is_not_installed() {
     let town = Town::up();
     let build =
         |number, commit| format!("{number} (commit {commit}, data version 3, rules version {})", rules::CURRENT);
@@ -219,11 +194,11 @@ fn another_build_is_not_deployed_to_and_an_earlier_one_is_installed_only_on_requ
 
     for earlier in EARLIER {
         MACHINES.iter().for_each(|machine| town.install_fake_binary(machine, earlier));
-        assert_failed_with(&town.upgrade(earlier, "--yes --allow-downgrade"), "no node would start");
+        assert_failed_with(&town.upgrade(earlier, "--yes"), "no node would start");
     }
+    town.install_fake_binary(MACHINES[0], &own);
     town.install_fake_binary(MACHINES[1], &sibling);
     town.install_fake_binary(MACHINES[2], &later);
-    assert_failed_with(&town.upgrade(&own, "--yes"), &format!("earlier than {later} on {}", MACHINES[2]));
     assert_failed_with(&town.upgrade("next", "--yes"), "s.deb is not a complete package");
     assert!(town.upgrade(&later, "--dry-run").status.success());
     let whole = fs::read(town.0.scratch_path("s.deb")).expect("reads");
@@ -238,25 +213,23 @@ fn another_build_is_not_deployed_to_and_an_earlier_one_is_installed_only_on_requ
     assert_failed_with(&town.upgrade(&later, "--yes"), "that machine's processor");
     write_shell_script(&town.0.scratch_path("bin/dpkg"), "echo mock");
     assert!(!town.0.scratch_path("installed").exists(), "a refused package is not installed");
-    let planned = town.upgrade(&own, "--allow-downgrade --dry-run --output json");
+    let planned = town.upgrade(&own, "--dry-run --output json");
     let plan: Value = serde_json::from_slice(&planned.stdout).unwrap_or_else(|_| panic!("{planned:?}"));
     assert_eq!(plan["steps"][2], json!({ "machine": MACHINES[2], "from": later, "to": own }));
+    assert!(String::from_utf8_lossy(&planned.stderr).contains("they can go back to it"), "{planned:?}");
     let chinese = String::from_utf8(town.upgrade(&later, "--dry-run --lang zh").stderr).expect("text");
     assert!([&*sibling, &*later, "现有版本"].iter().all(|words| chinese.contains(words)), "{chinese}");
 
-    // The cluster has no node at the addresses of these two districts.
-    let done = town.upgrade(&later, "--district d2 --district d3 --yes --output json");
+    // The cluster has no node at the addresses of these two machines.
+    write_file_with_parents(&town.0.scratch_path("127.0.0.1/off"), b"");
+    let done = town.upgrade(&later, "--yes --output json");
     let said = String::from_utf8_lossy(&done.stderr);
-    assert!(done.status.success() && said.matches("has not joined").count() == 2, "{said}");
+    assert!(said.matches("has not joined").count() == 2, "{said}");
     assert_eq!(serde_json::from_slice::<Value>(&done.stdout).expect("JSON")["machines"], json!(MACHINES[1..]));
     fs::remove_file(town.0.scratch_path("installed")).expect("they got the package");
-    assert_eq!(town.upgrade(&later, "--district d9").status.code(), Some(2));
+    fs::remove_file(town.0.scratch_path("127.0.0.1/off")).expect("removes");
     let newer = format!("99.0.0 (commit 2222222, data version 3, rules version {})", rules::CURRENT + 1);
-    for (flags, is_held) in [("--district d2 --dry-run", false), ("--district d2 --yes", true)] {
-        assert!(town.upgrade(&newer, flags).status.success());
-        assert_eq!(town.0.run_for_json(&["cluster", "rules"])["held"], is_held, "{flags}");
-    }
-    fs::remove_file(town.0.scratch_path("installed")).expect("it got the package");
+    assert_failed_with(&town.upgrade(&newer, "--yes"), "has other rules than this program");
 
     write_file_with_parents(&town.0.scratch_path("127.0.0.2/off"), b"");
     let planned = town.upgrade(&later, "--dry-run --output json");
@@ -278,7 +251,6 @@ fn another_build_is_not_deployed_to_and_an_earlier_one_is_installed_only_on_requ
     assert!(town.0.scratch_path("installed").exists());
 
     town.0.run_dev_verb_on_nodes("kill", &["n1", "n2", "n3"]);
-    let planned = town.upgrade(EARLIER[1], "--allow-downgrade --dry-run");
-    let said = String::from_utf8_lossy(&planned.stderr);
-    assert!(planned.status.success() && said.contains("unknown whether"), "a cluster that is down can go back: {said}");
+    assert!(town.upgrade(&own, "--dry-run").status.success(), "a cluster that is down can go back");
+    assert_failed_with(&town.upgrade(EARLIER[1], "--dry-run"), "no node would start");
 }

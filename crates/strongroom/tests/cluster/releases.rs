@@ -7,6 +7,9 @@
 mod later;
 mod migration;
 mod newer;
+mod switch;
+mod town;
+mod unfinished;
 mod wording;
 
 use std::collections::{BTreeMap, BTreeSet};

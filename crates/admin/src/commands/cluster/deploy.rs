@@ -3,9 +3,7 @@
 //! It keeps no state of its own. Each run asks the machines how far they are, so it can be repeated after any interruption. It signs
 //! nothing in anybody's name: where an officer must decide, it prints the command.
 
-mod check;
 mod compare;
-mod duties;
 mod host;
 mod install;
 mod inventory;
@@ -17,6 +15,7 @@ pub(super) mod restore;
 mod settings;
 mod steps;
 mod survey;
+mod switch;
 pub(super) mod upgrade;
 
 use std::path::{Path, PathBuf};

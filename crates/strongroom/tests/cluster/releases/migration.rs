@@ -1,4 +1,4 @@
-//! `node migrate` on the cluster that ce1cbef made: what it refuses, a node that comes later, and power cuts.
+//! `node migrate` on stored clusters: what it refuses, the steps on separate machines, a node that comes later, and power cuts.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -13,12 +13,14 @@ use strongroom_custody::item::{manifest::VOLUME_ITEMS, recording::RECORDINGS};
 use strongroom_machine::rules;
 use strongroom_metastore::offline::LogEnd;
 use strongroom_node::Config;
-use strongroom_node::offline::migration::is_needed;
+use strongroom_node::offline::migration::read_earlier_format;
+use strongroom_testkit::dock::write_file_with_parents;
 use strongroom_testkit::powercut::Undone;
 use strongroom_testkit::shim::{Moment, Rule};
-use strongroom_testkit::{Loss, Random, Shim};
+use strongroom_testkit::{Loss, Random, Shim, wait_for};
 use strongroom_types::rows::TableId;
 
+use super::switch::{assert_one_record_of_the_switch, list_metadata_folders};
 use super::{
     KEPT, NODES, Stored, column, command, digest_after_applying_log, expect_json_array, extract, extract_ready_to_run,
     open_replica, run_for_json,
@@ -82,7 +84,7 @@ fn a_migration_adds_the_rows_that_version_1_lacks() {
         let count = |table| rows.scan(table, &[], Bound::Unbounded, usize::MAX).expect("reads").len();
         (expected.map(|(table, _)| (table, count(table))), rules::stored_version(&*rows).expect("reads"))
     });
-    assert_eq!(found.expect("reads"), (expected, 1));
+    assert_eq!(found.expect("reads"), (expected, rules::CURRENT));
 }
 
 #[test]
@@ -92,23 +94,66 @@ fn a_ledger_that_lacks_what_a_node_has_verified_is_not_migrated() {
     let guard = "cluster/nodes/n2/keys/guard.cbor";
     fs::copy(other.path().join(guard), root.join(guard)).expect("copies");
     assert_refused_with(root, &migrate_command_line(&NODES), "n2 has verified records that are in no state");
+    assert!(!root.join("cluster/nodes/n1/data/meta-migrated").exists(), "n1 has switched alone");
 }
 
 #[test]
-fn a_node_that_was_left_out_is_migrated_while_the_others_run() {
-    let folder = extract_ready_to_run("ce1cbef");
+fn a_restore_does_not_pass_over_newer_metadata_of_an_earlier_release() {
+    let folder = extract_ready_to_run("86bacf7");
+    let root = folder.path();
+    let key = "--key-encryption-key cluster/nodes/n1/keys/kek";
+    run_for_json(BINARY.as_ref(), root, &format!("node load-backup backups {key} --home cluster/nodes/n1"));
+    let plan = "cluster restore plan --home cluster/nodes/n1 --reason 火灾 --to restore.order";
+    assert_refused_with(root, plan, "n1 has the newest metadata, and an earlier release wrote it");
+}
+
+#[test]
+fn nodes_on_separate_machines_are_migrated_by_hand_and_one_that_was_away_follows() {
+    let folder = extract_ready_to_run("3cae7d9");
     let root = folder.path().to_owned();
+    let on = |node: &str, flags: &str| {
+        format!("node migrate cluster/nodes/{node} --operator chen {flags}").trim().to_owned()
+    };
     let say = |line: &str| run_for_json(BINARY.as_ref(), &root, line);
-    assert_eq!(say(&migrate_command_line(&NODES[..3]))["unnamed"], json!(["n4"]));
-    // The cluster is known to the value that ends it only once all of its nodes run.
-    let started = command(BINARY.as_ref(), &root, "dev start n1 n2 n3 --dir cluster").output().expect("runs");
+    let survey = |node: &str| {
+        let printed = command(BINARY.as_ref(), &root, &on(node, "--survey")).output().expect("runs");
+        assert!(printed.status.success(), "{printed:?}");
+        // As an editor on Windows saves it.
+        let text = format!("\u{feff}{}", String::from_utf8_lossy(&printed.stdout).replace('\n', "\r\n"));
+        fs::write(root.join(format!("{node}.survey")), text).expect("writes");
+    };
+    let order_folder = |node: &str| root.join(format!("cluster/nodes/{node}/data/meta-migration"));
+    let voters = &NODES[..3];
+    voters.iter().for_each(|node| survey(node));
+    let with = "--with n1.survey --with n2.survey --with n3.survey";
+    assert_refused_with(&root, &on("n3", ""), "only 1 of 3 voters");
+    assert_refused_with(&root, &on("n3", "--with items.json"), "is not what `strongroom node migrate --survey` prints");
+    assert_refused_with(&root, &on("n3", with), "has the newest state");
+    let source = say(&format!("{} --dry-run", migrate_command_line(voters)))["source"].clone();
+    let source = source.as_str().expect("a node");
+    assert_eq!(say(&on(source, with))["unnamed"], json!(["n4"]));
+    assert_refused_with(&root, &format!("node run --config cluster/nodes/{source}/node.toml"), "node migrate");
+
+    let carried = read_files_below(&order_folder(source));
+    say(&on(source, with).replace("chen", "zhao"));
+    assert!(read_files_below(&order_folder(source)) == carried, "a second order would give some nodes other rows");
+    let carry = |node: &str| {
+        carried.iter().for_each(|(name, bytes)| write_file_with_parents(&order_folder(node).join(name), bytes))
+    };
+    voters.iter().filter(|node| **node != source).for_each(|node| carry(node));
+    let (table, bytes) = carried.iter().find(|(name, _)| name.extension() == Some("sst".as_ref())).expect("a table");
+    fs::write(order_folder("n3").join(table), &bytes[..bytes.len() / 2]).expect("writes");
+    assert_refused_with(&root, &on("n3", ""), "is missing or incomplete");
+    carry("n3");
+    voters.iter().for_each(|node| drop(say(&on(node, ""))));
+
+    // The cluster is known to the value that ends it only once all of its nodes run. `dev up` migrates n4.
     let stored = Stored::up(folder);
-    assert!(started.status.success(), "{}", String::from_utf8_lossy(&started.stderr));
     let at_n4 = stored.cluster.write_context_for_nodes(&["n4"]);
-    stored.run_for_json(&format!(
-        "--context {} --as legal hold place H3 --authority 法院 --reason 诉讼 --case C1",
-        at_n4.display()
-    ));
+    let hold = "--as legal hold place H3 --authority 法院 --reason 诉讼 --case C1";
+    stored.run_for_json(&format!("--context {} {hold}", at_n4.display()));
+    assert_one_record_of_the_switch(&stored.run_for_json("ledger records --limit 1000"), "chen");
+    wait_for("the earlier metadata to go", || NODES.iter().all(|node| list_metadata_folders(&root, node) == ["meta"]));
     assert_eq!(say(&migrate_command_line(&NODES))["nodes"], json!([]));
     stored.stop_and_assert_intact();
 }
@@ -119,8 +164,7 @@ fn extract_with_one_node_ahead() -> tempfile::TempDir {
     let state = |node: &str| folder.path().join(format!("cluster/nodes/{node}/data/meta/state"));
     fs::remove_dir_all(state("n1")).expect("removes");
     for (name, bytes) in read_files_below(&state("n4")) {
-        fs::create_dir_all(state("n1").join(&name).parent().expect("a folder")).expect("creates");
-        fs::write(state("n1").join(name), bytes).expect("writes");
+        write_file_with_parents(&state("n1").join(name), &bytes);
     }
     folder
 }
@@ -129,14 +173,15 @@ fn extract_with_one_node_ahead() -> tempfile::TempDir {
 fn after_a_power_cut_no_other_state_is_taken_while_a_switched_node_is_left_out() {
     let folder = extract_with_one_node_ahead();
     let root = folder.path();
-    run_for_json(BINARY.as_ref(), root, &migrate_command_line(&NODES));
+    assert_eq!(run_for_json(BINARY.as_ref(), root, &migrate_command_line(&NODES))["source"], "n2");
     // As if the power had failed when only n2 was switched over.
     for data in ["n1", "n3", "n4"].map(|node| root.join(format!("cluster/nodes/{node}/data"))) {
         fs::rename(data.join("meta"), data.join("meta-migrating")).expect("moves");
-        fs::rename(data.join("meta-version-1"), data.join("meta")).expect("moves");
+        fs::rename(data.join("meta-migrated"), data.join("meta")).expect("moves");
     }
-    assert_refused_with(root, &migrate_command_line(&["n1", "n3", "n4"]), "name the folders of all nodes");
-    assert_eq!(run_for_json(BINARY.as_ref(), root, &migrate_command_line(&NODES))["source"], "n2");
+    run_for_json(BINARY.as_ref(), root, &migrate_command_line(&["n1", "n3", "n4"]));
+    let states = NODES.map(|node| digest_after_applying_log(&open_replica(&root.join("cluster/nodes").join(node))));
+    assert_eq!(states, [states[1]; 4]);
 }
 
 #[test]
@@ -205,7 +250,9 @@ impl Trial {
             undone += usize::from(trial.shim.cut_power("cluster", *loss, &mut random) != Undone::default());
             for home in trial.homes() {
                 let config = Config::load(&home.join("node.toml")).expect("a configuration");
-                assert!(is_needed(&config) || config.meta_dir.join("MIGRATED").exists(), "{} would start", config.node);
+                let is_earlier = read_earlier_format(&config).expect("reads").is_some();
+                let metadata = if config.meta_dir.exists() { "data/meta" } else { "data/meta-migrating" };
+                assert!(is_earlier || home.join(metadata).join("MIGRATED").exists(), "{} would start", config.node);
             }
             run_for_json(BINARY.as_ref(), trial.folder.path(), &migrate_command_line(&CUT_NODES));
             assert_eq!(trial.assert_shared_state(), expected);
@@ -217,7 +264,8 @@ impl Trial {
     fn reset(&self) {
         for data in self.homes().map(|home| home.join("data")) {
             fs::remove_dir_all(data.join("meta")).expect("removes");
-            fs::rename(data.join("meta-version-1"), data.join("meta")).expect("moves");
+            fs::remove_dir_all(data.join("meta-migration")).expect("removes");
+            fs::rename(data.join("meta-migrated"), data.join("meta")).expect("moves");
         }
     }
 
@@ -233,7 +281,7 @@ impl Trial {
     fn assert_shared_state(&self) -> (Option<LogEnd>, blake3::Hash) {
         let of_node = |(home, old): (PathBuf, &Files)| {
             assert!(
-                read_files_below(&home.join("data/meta-version-1")) == *old,
+                read_files_below(&home.join("data/meta-migrated")) == *old,
                 "the old metadata in {} changed",
                 home.display()
             );
@@ -251,19 +299,19 @@ impl Trial {
     }
 }
 
-fn migrate_command_line(nodes: &[&str]) -> String {
+pub(super) fn migrate_command_line(nodes: &[&str]) -> String {
     nodes.iter().fold("node migrate".to_owned(), |line, node| line + " cluster/nodes/" + node)
 }
 
 #[track_caller]
-fn assert_refused_with(root: &Path, line: &str, words: &str) {
+pub(super) fn assert_refused_with(root: &Path, line: &str, words: &str) {
     let done = command(BINARY.as_ref(), root, line).output().expect("runs");
     let said = String::from_utf8_lossy(&done.stderr);
     assert!(done.status.code() == Some(1) && said.contains(words), "{line}: {}: {said}", done.status);
 }
 
 /// Every file below a folder, by its path from there.
-fn read_files_below(folder: &Path) -> Files {
+pub(super) fn read_files_below(folder: &Path) -> Files {
     let mut found = Files::new();
     for entry in fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry")) {
         let name = PathBuf::from(entry.file_name());

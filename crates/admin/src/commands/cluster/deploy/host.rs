@@ -4,7 +4,7 @@
 //! people compare when files are carried.
 
 use std::fs::File;
-use std::io::{self, PipeWriter, Write as _};
+use std::io::{self, BufRead as _, BufReader, PipeWriter, Write as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -71,37 +71,47 @@ impl Host {
         })
     }
 
-    fn run_with_stdin(&self, script: &str, words: &[&str], input: Stdio) -> Result<String, Failure> {
-        let failed = |said| Failure::failed(msg!("deploy-machine-failed", machine = self.name(), said));
+    /// Runs a script and passes on the bytes that it prints, followed by the closing mark.
+    pub(super) fn pipe_script(&self, script: &str, words: &[&str], mut to: PipeWriter) -> io::Result<()> {
+        let mut child = self.to_command(script, words)?.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
+        let mut printed = BufReader::new(child.stdout.take().expect("it is piped"));
+        let mut line = Vec::new();
+        while !line.ends_with(&MARK.as_bytes()[1..]) {
+            line.clear();
+            if printed.read_until(b'\n', &mut line)? == 0 {
+                break;
+            }
+        }
+        let copied = io::copy(&mut printed, &mut to);
+        drop(printed);
+        let status = child.wait()?;
+        copied?;
+        if status.success() { Ok(()) } else { Err(io::Error::other(format!("{}: {status}", self.name()))) }
+    }
+
+    fn to_command(&self, script: &str, words: &[&str]) -> io::Result<Command> {
         // Scripts call this very program here, and the installed one elsewhere.
-        let own = std::env::current_exe().map_err(|error| failed(Message::english_prose(error)))?.display().to_string();
+        let own = std::env::current_exe()?.display().to_string();
         let script = format!("printf '{0}'\n({script}\n)\nprintf '{0}'", MARK.escape_default());
         let shell = |program| [&["sh", "-ec", script.as_str(), program], words].concat();
-        let mut command = match self {
+        match self {
             Self::Here => {
                 let mut command = Command::new("sh");
                 command.args(&shell(&own)[1..]).env_remove("STRONGROOM_CONTEXT");
-                command
+                Ok(command)
             }
             Self::Ssh(destination) => {
                 let mut command = Command::new("ssh");
-                command.args([
-                    "-T",
-                    "-o",
-                    "BatchMode=yes",
-                    "-o",
-                    "ConnectTimeout=15",
-                    "-o",
-                    "ServerAliveInterval=15",
-                    "--",
-                    destination,
-                ]);
-                command
-                    .arg(shlex::try_join(shell("strongroom")).map_err(|error| failed(Message::english_prose(error)))?);
-                command
+                command.args(["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=15", "-o", "ServerAliveInterval=15"]);
+                command.args(["--", destination]).arg(shlex::try_join(shell("strongroom")).map_err(io::Error::other)?);
+                Ok(command)
             }
-        };
-        let ran = command.stdin(input).output();
+        }
+    }
+
+    fn run_with_stdin(&self, script: &str, words: &[&str], input: Stdio) -> Result<String, Failure> {
+        let failed = |said| Failure::failed(msg!("deploy-machine-failed", machine = self.name(), said));
+        let ran = self.to_command(script, words).and_then(|mut command| command.stdin(input).output());
         let ran = ran.map_err(|error| failed(Message::english_prose(error)).or_hint(msg!("hint-deploy-ssh")))?;
         if ran.status.success() {
             return match String::from_utf8_lossy(&ran.stdout).split(MARK).collect::<Vec<_>>()[..] {

@@ -40,6 +40,10 @@ fi
 [ "$named" = "strongroom $own" ] || exit 0
 [ -n "$version" ] || version=$(dpkg-deb --extract "$package" "$folder/files" && "$folder/files/usr/bin/strongroom" --version)
 echo "version $version""#;
+/// After [`RECEIVE`]. Sets `program` to the package's program, which is not installed.
+const UNPACK: &str = r#"if [ $kind = rpm ]; then rpm2archive - < "$package" | tar -xz -C "$folder"
+else dpkg-deb --extract "$package" "$folder"; fi; program=$folder/usr/bin/strongroom
+"#;
 const INSTALL: &str = r#"if [ $kind = rpm ]; then sudo -n rpm --upgrade --replacepkgs --replacefiles --oldpackage "$package"
 else sudo -n apt-get install --yes --quiet --reinstall --allow-downgrades --no-install-recommends "$package"; fi < /dev/null"#;
 
@@ -146,6 +150,12 @@ impl Packages {
     pub(super) fn install(&self, host: &Host) -> Result<(), Failure> {
         let script = [SYSTEM, RECEIVE, INSTALL].concat();
         self.files.iter().try_for_each(|file| host.run_script(&script, &[], Some(file)).map(drop))
+    }
+
+    /// Runs a script that finds the package's program at `$program`. Installs nothing.
+    pub(super) fn run_program(&self, host: &Host, script: &str) -> Result<String, Failure> {
+        let script = ["{ ", SYSTEM, "} > /dev/null\n", RECEIVE, UNPACK, script].concat();
+        host.run_script(&script, &[], self.files.last().map(PathBuf::as_path))
     }
 
     pub(super) fn drop_program_package(&mut self) {

@@ -3,6 +3,10 @@
 use std::fmt;
 
 use semver::Version;
+use strongroom_client::Failure;
+use strongroom_types::msg;
+
+use super::host::Host;
 
 /// Prints `version` and what the installed program says of itself, or nothing after that word.
 pub(super) const INSTALLED: &str = r#"echo "version $("$0" --version 2> /dev/null)"
@@ -14,7 +18,7 @@ pub(super) struct Release {
     /// The output of `--version` after the program's name.
     line: String,
     number: Version,
-    /// The newest rules version that it knows.
+    /// Its rules version.
     pub(super) rules: u32,
 }
 
@@ -35,9 +39,13 @@ impl Release {
         (&self.number, self.rules) < (&other.number, other.rules)
     }
 
-    /// For a program that reports only its number. One that is unreadable counts as earlier.
-    pub(super) fn is_newer_than_number(&self, number: &str) -> bool {
-        !number.parse::<Version>().is_ok_and(|number| number >= self.number)
+    /// Fails unless this is the program that a machine's scripts and its service run.
+    pub(super) fn require_installed(&self, host: &Host) -> Result<(), Failure> {
+        if Self::parse_version_output(&host.run_script(INSTALLED, &[], None)?).as_ref() == Some(self) {
+            return Ok(());
+        }
+        let message = msg!("upgrade-other-program", machine = host.name(), version = self.to_string());
+        Err(Failure::failed(message).or_hint(msg!("hint-upgrade-other-program")))
     }
 }
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use strongroom_client::{Client, Failure};
+use strongroom_machine::rules;
 use strongroom_proto::cluster::{NodeStatus, ShowRepairRequest};
 use strongroom_proto::typed;
 use strongroom_terminal::output::Output;
@@ -18,6 +19,8 @@ use crate::commands::cluster::machines::{await_safe_to_stop, parse_stop_request}
 pub(super) const NOTICED_AFTER: Duration = Duration::from_secs(8);
 /// Nodes that were started are in service within this.
 const START_TIMEOUT: Duration = Duration::from_secs(180);
+/// A cluster that does not answer within this counts as stopped.
+pub(super) const LOOK_PATIENCE: Duration = Duration::from_secs(5);
 /// The node before has repaired what it missed within this.
 const REPAIR_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 /// Concerns that pass by themselves.
@@ -78,15 +81,6 @@ impl Restarts {
             output.warn(msg!("stop-views-unknown", nodes = Joint::Comma.join(&planned.unknown_nodes)));
         }
         let mut concerns = typed::messages_from_wire(&planned.concerns, &planned.concerns_typed);
-        if nodes.iter().any(|one| !one.is_unreachable() && !one.view_known) {
-            // A node of an earlier release tells its view only to those who ask it.
-            for one in client.per_node_clients(NOTICED_AFTER) {
-                let own = one.ask(request.clone()).await.unwrap_or_default();
-                let mut more = typed::messages_from_wire(&own.concerns, &own.concerns_typed);
-                more.retain(|one| !concerns.contains(one));
-                concerns.extend(more);
-            }
-        }
         let is_of_lost = |one: &Message| {
             lost.iter().any(|node| one.render_english() == msg!("health-node-unreachable", node).render_english())
         };
@@ -106,8 +100,7 @@ pub(super) async fn await_node_in_service(client: &Client, node: &Node) -> Resul
     let deadline = Instant::now() + START_TIMEOUT;
     loop {
         let nodes = client.show_status().await.map(|status| status.nodes);
-        let serves =
-            |known: &NodeStatus| !known.is_unreachable() && (!known.view_known || known.clock_offset_ms.is_some());
+        let serves = |known: &NodeStatus| !known.is_unreachable() && known.clock_offset_ms.is_some();
         if nodes.iter().flatten().any(|known| node.is_at(&known.address) && serves(known)) {
             return Ok(());
         }
@@ -117,6 +110,37 @@ pub(super) async fn await_node_in_service(client: &Client, node: &Node) -> Resul
                 .or_hint(msg!("hint-deploy-node-log")));
         }
         sleep(Duration::from_secs(2)).await;
+    }
+}
+
+/// Waits until the cluster answers under this program's rules, and reaches all these nodes, each with its name.
+pub(super) async fn await_cluster_in_service(client: &Client, nodes: &[(&str, &Node)]) -> Result<(), Failure> {
+    let deadline = Instant::now() + START_TIMEOUT;
+    let mut look_at = Instant::now() + NOTICED_AFTER;
+    loop {
+        let status = client.with_patience(LOOK_PATIENCE).show_status().await.ok();
+        let status = status.filter(|status| status.rules_version == Some(rules::CURRENT) && !status.leader.is_empty());
+        let is_missed = |name: &str| {
+            status.as_ref().is_none_or(|status| status.nodes.iter().any(|it| it.name == name && it.is_unreachable()))
+        };
+        let missed: Vec<_> = nodes.iter().filter(|(name, _)| is_missed(name)).map(|(_, node)| *node).collect();
+        let Some(first) = missed.first() else { return Ok(()) };
+        let not_in_service = |node: &Node| {
+            Failure::failed(msg!("deploy-node-not-in-service", address = node.address))
+                .or_hint(msg!("hint-deploy-node-log"))
+        };
+        if Instant::now() >= deadline {
+            return Err(not_in_service(first));
+        }
+        if Instant::now() >= look_at {
+            for node in missed {
+                if is_down(node)? {
+                    return Err(not_in_service(node));
+                }
+            }
+            look_at = Instant::now() + NOTICED_AFTER;
+        }
+        sleep(Duration::from_millis(250)).await;
     }
 }
 

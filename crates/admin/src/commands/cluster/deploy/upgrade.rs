@@ -1,33 +1,33 @@
-//! `strongroom cluster upgrade`: a package goes to one machine after another. A node is restarted only while the cluster can spare it,
-//! and the first failure ends the run. Machines remember the package that they were restarted with, so a second run goes on.
-//! A package of an earlier release is installed only on request, and only if it knows the cluster's rules.
-//! A run begins with the duties that this cluster has. One that must leave the way back open holds the rules before the
-//! first node, or else as soon as one node can.
+//! `strongroom cluster upgrade`: installs a package on the machines of an inventory.
+//!
+//! Nodes that have earlier rules [switch together](super::switch). All other machines get it one after another: a node
+//! is restarted only while the cluster can spare it, and the first failure ends the run. Machines remember the package
+//! that they were restarted with, so a second run goes on. A package with earlier rules is refused.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::Args;
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::{columns, fields, keys};
+use strongroom_machine::rules;
+use strongroom_proto::cluster::ShowStatusResponse;
 use strongroom_shardstore::DiskMarker;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, UsualRole};
-use strongroom_types::{DistrictName, Joint, msg, with_causes};
+use strongroom_types::msg;
 
-use super::check::Findings;
-use super::duties::{Duties, Step};
 use super::host::{Host, is_ssh_unreachable, map_in_parallel, require_no_skipped_machines};
 use super::inventory::{Inventory, Node};
 use super::packages::{Packages, SYSTEM, Source};
 use super::release::{INSTALLED, Release};
-use super::restart::{NOTICED_AFTER, Restarts, await_node_in_service};
-use crate::commands::cluster::rules;
+use super::restart::{LOOK_PATIENCE, NOTICED_AFTER, Restarts, await_node_in_service};
+use super::switch::{self, SWITCHING, Switch, Switched};
+use crate::commands::cluster::rules::print_upgrade_progress;
 use crate::show;
 
 /// These scripts take the service.
-const STATE: &str = r#"sudo -n true; if ! systemctl is-active "$1" > /dev/null; then echo down
-else echo "done $(cat "/var/lib/$1.package" 2> /dev/null)"; fi"#;
+const STATE: &str = r#"sudo -n true; systemctl is-active "$1" > /dev/null || echo down
+echo "noted $(cat "/var/lib/$1.package" 2> /dev/null)""#;
 const FORGET_DONE: &str = r#"sudo -n rm -f "/var/lib/$1.package""#;
 const RESTART: &str = r#"sudo -n systemctl restart "$1""#;
 /// With the digest of the packages before the service.
@@ -42,99 +42,130 @@ pub(crate) struct Upgrade {
     package: PathBuf,
     #[command(flatten)]
     restarts: Restarts,
-    #[arg(long, value_name = "NAME")]
-    district: Vec<DistrictName>,
-    #[arg(long)]
-    no_commit: bool,
-    #[arg(long)]
-    allow_downgrade: bool,
     #[arg(long)]
     dry_run: bool,
 }
 
-/// With its service, and its node unless that service is a console.
-type Machine<'a> = (Host, &'static str, Option<&'a Node>);
+/// A machine that `ssh` gets into, as it was found.
+struct Machine<'a> {
+    host: Host,
+    service: &'static str,
+    /// None for a console.
+    node: Option<&'a Node>,
+    packages: Packages,
+    installed: Option<Release>,
+    /// What [`STATE`] has printed.
+    said: String,
+}
 
 impl Upgrade {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let output = globals.output();
         let mut inventory = Inventory::read(&self.inventory)?;
-        let client = globals.connect_client(UsualRole::Ops)?;
+        let client = globals.connect_client(UsualRole::Ops)?.at_any_release();
         self.package.metadata().map_err(Failure::file_error_mapper("read", &self.package))?;
-        adopt_cluster_addresses(&client, output, &mut inventory).await;
-        let all = self.select_machines(&inventory)?;
+        // Another package may be what brings a cluster back, so one that does not answer is upgraded too.
+        let status = client.with_patience(LOOK_PATIENCE).show_status().await.ok();
+        if let Some(status) = &status {
+            adopt_cluster_addresses(&client, status, output, &mut inventory);
+        }
+        let (machines, mut unreached) = self.look_at_machines(&inventory, output)?;
+        let Some(release) = machines.first().map(|machine| machine.packages.release.clone()) else {
+            return require_no_skipped_machines(&unreached);
+        };
+        let in_force = status.as_ref().map(|status| status.rules_version.unwrap_or(1));
+        refuse_earlier_rules(&release, in_force, &machines)?;
+        let (done, mut open): (Vec<_>, Vec<_>) = machines.into_iter().partition(Machine::is_done);
+        // A machine that the last run left down comes first: no other node can be spared before it is back.
+        open.sort_by_key(|machine| !machine.is_down());
+        let mut json = show_plan(&open, &unreached, &release, output);
+        let (switching, rolling): (Vec<_>, Vec<_>) = open.into_iter().partition(|it| it.must_switch(in_force));
+        let switch = rehearse_switch(switching, &client, status.as_ref(), output)?;
+        if self.dry_run || (switch.is_none() && rolling.is_empty()) {
+            return output.print_json_or_text(&json, |_| {}).and_then(|()| require_no_skipped_machines(&unreached));
+        }
+        let question = if switch.is_some() { msg!("confirm-upgrade-switch") } else { msg!("confirm-upgrade") };
+        globals.ask_to_confirm(&output.lang.render(&question))?;
+        if let Some(switch) = switch {
+            let context = globals.load_context()?;
+            let (operator, _) = context.identity(globals.choose_identity(&context, UsualRole::Ops))?;
+            let others: Vec<_> = done.iter().filter_map(|machine| machine.node).collect();
+            let Switched { paused, left_out } = switch.carry_out(&others, &release, operator).await?;
+            unreached.extend(left_out);
+            json["left_out"] = unreached.clone().into();
+            output.warn(msg!("upgrade-switched", paused));
+            json["paused_ms"] = u64::try_from(paused.as_millis()).unwrap_or(u64::MAX).into();
+        }
+        let is_whole = self.roll(&rolling, &client, output, &unreached).await?;
+        // The machines are done, whether or not the cluster answers.
+        if let Ok(status) = client.with_patience(LOOK_PATIENCE).show_status().await {
+            output.print_page_to_stderr(|page| print_upgrade_progress(page, &status));
+        }
+        output.print_json_or_text(&json, |page| {
+            if is_whole && unreached.is_empty() {
+                page.write_message(msg!("upgrade-done"));
+            }
+        })?;
+        require_no_skipped_machines(&unreached)
+    }
+
+    /// The machines that answer, nodes first, and the names of the others.
+    fn look_at_machines<'a>(
+        &self,
+        inventory: &'a Inventory,
+        output: Output,
+    ) -> Result<(Vec<Machine<'a>>, Vec<String>), Failure> {
+        let nodes = inventory.nodes.iter().map(|node| (node.host(), "strongroom", Some(node)));
+        let all: Vec<_> =
+            nodes.chain(inventory.consoles.iter().map(|it| (it.host(), "strongroom-console", None))).collect();
         let look = [INSTALLED, SYSTEM, STATE].concat();
-        let done = map_in_parallel(&all, |(host, service, _)| host.run_script(&look, &[service], None));
+        let looked = map_in_parallel(&all, |(host, service, _)| host.run_script(&look, &[service], None));
         let mut source = Source::at(&self.package);
-        let mut open = Vec::new();
+        let mut machines = Vec::new();
         let mut unreached = Vec::new();
-        let has_console = |host: &Host| inventory.consoles.iter().any(|console| console.host().name() == host.name());
-        for (machine, said) in all.iter().zip(done) {
+        for ((host, service, node), said) in all.into_iter().zip(looked) {
             match said {
                 Err(failure) if is_ssh_unreachable(&failure) => {
                     output.warn(failure.message());
-                    unreached.push(machine.0.name().to_owned());
+                    unreached.push(host.name().to_owned());
                 }
-                Err(failure) => return Err(failure),
-                Ok(said) => {
-                    open.push((machine, source.choose_for_system(&machine.0, &said, has_console(&machine.0))?, said))
+                said => {
+                    let said = said?;
+                    let has_console = inventory.consoles.iter().any(|console| console.host().name() == host.name());
+                    let packages = source.choose_for_system(&host, &said, has_console)?;
+                    let installed = Release::parse_version_output(&said);
+                    machines.push(Machine { host, service, node, packages, installed, said });
                 }
             }
         }
-        let Some(release) = open.first().map(|(_, packages, _)| packages.release.clone()) else {
-            return require_no_skipped_machines(&unreached);
-        };
-        open.retain(|(_, packages, said)| {
-            !has_line(said, &format!("done {}", packages.digest))
-                || Release::parse_version_output(said).as_ref() != Some(&release)
-        });
-        // A machine that the last run left down comes first: no other node can be spared before it is back.
-        open.sort_by_key(|(.., said)| !has_line(said, "down"));
-        let installed: Vec<_> =
-            open.iter().map(|((host, ..), _, said)| (host.name(), Release::parse_version_output(said))).collect();
-        let duties = self.check_package_and_find_duties(&client, output, &inventory, &release, &installed).await?;
-        let from = |found: &Option<Release>| found.as_ref().map(Release::to_string);
-        let to = release.to_string();
-        let steps: Vec<_> = installed.iter().map(|(machine, found)| fields![machine, from: from(found), to]).collect();
-        let machines: Vec<_> = installed.iter().map(|(machine, _)| machine).collect();
-        let json = keys![machines, steps, left_out: unreached, duties: duties.json_cell()].to_json();
-        output.print_page_to_stderr(|page| {
-            duties.show(page);
-            if open.is_empty() && unreached.is_empty() {
-                page.write_message(msg!("deploy-nothing-to-do"))
-            } else {
-                page.write_table_if_any(
-                    &installed,
-                    &columns![it: (&str, Option<Release>);
-                        machine: it.0, installed_version: from(&it.1), new_version: to,
-                    ],
-                );
-            }
-        });
-        if self.dry_run || open.is_empty() {
-            if !self.dry_run {
-                Self::show_upgrade_status(&client, output).await;
-            }
-            return output.print_json_or_text(&json, |_| {}).and_then(|()| require_no_skipped_machines(&unreached));
-        }
-        globals.ask_to_confirm(&output.lang.render(&msg!("confirm-upgrade")))?;
+        Ok((machines, unreached))
+    }
+
+    /// Installs and restarts one machine after another. Returns whether each of them was restarted.
+    async fn roll(
+        &self,
+        machines: &[Machine<'_>],
+        client: &Client,
+        output: Output,
+        unreached: &[String],
+    ) -> Result<bool, Failure> {
         let mut needed = None;
-        let mut is_whole = unreached.is_empty() && self.district.is_empty();
-        for (machine @ (host, _, node), packages, _) in open {
+        let mut is_whole = true;
+        for machine in machines {
             // A console needs the nodes of its release.
-            if needed.is_some() && node.is_none() {
+            if needed.is_some() && machine.node.is_none() {
                 continue;
             }
-            show::warn_with_subject(output, host.name(), &msg!("upgrade-begins"));
-            if let Some(node) = node {
+            show::warn_with_subject(output, machine.host.name(), &msg!("upgrade-begins"));
+            if let Some(node) = machine.node {
                 // It is not restarted: it may be a node that another cluster needs.
                 if client.show_status().await.is_ok_and(|it| it.nodes.iter().all(|known| !node.is_at(&known.address))) {
-                    packages.install(host)?;
+                    machine.packages.install(&machine.host)?;
                     output.warn(msg!("upgrade-node-not-joined", address = node.address));
                     is_whole = false;
                     continue;
                 }
-                match self.restarts.await_safe_to_restart(output, &client, node).await {
+                match self.restarts.await_safe_to_restart(output, client, node).await {
                     // While a machine is off, the cluster may need this node and still spare the next.
                     Err(failure) if !unreached.is_empty() && failure.message().id() == Some("restart-node-needed") => {
                         output.warn(failure.message());
@@ -144,93 +175,103 @@ impl Upgrade {
                     spared => spared?,
                 }
             }
-            install_and_restart(&client, machine, &packages, &release).await?;
+            machine.install_and_restart(client).await?;
         }
-        Self::show_upgrade_status(&client, output).await;
-        output.print_json_or_text(&json, |page| {
-            if is_whole {
-                page.write_message(msg!("upgrade-done"));
-            }
-        })?;
-        needed.map_or_else(|| require_no_skipped_machines(&unreached), Err)
+        needed.map_or(Ok(is_whole), Err)
+    }
+}
+
+impl Machine<'_> {
+    fn is_down(&self) -> bool {
+        has_line(&self.said, "down")
     }
 
-    /// Consoles need all nodes to have their release, so they belong to no district's turn.
-    fn select_machines<'a>(&self, inventory: &'a Inventory) -> Result<Vec<Machine<'a>>, Failure> {
-        let known: BTreeSet<_> = inventory.nodes.iter().map(|node| &node.district.0).collect();
-        if let Some(district) = self.district.iter().find(|named| !known.contains(named)) {
-            let district = district.to_string();
-            let known = Joint::Comma.join(known.iter().map(ToString::to_string));
-            return Err(Failure::usage(msg!("upgrade-district-unknown", district, known)));
-        }
-        let is_all = self.district.is_empty();
-        let nodes = inventory.nodes.iter().filter(|node| is_all || self.district.contains(&node.district.0));
-        let mut services: Vec<_> = nodes.map(|node| (node.host(), "strongroom", Some(node))).collect();
-        if is_all {
-            services.extend(inventory.consoles.iter().map(|it| (it.host(), "strongroom-console", None)));
-        }
-        Ok(services)
+    fn has_noted(&self, note: &str) -> bool {
+        has_line(&self.said, &format!("noted {note}"))
     }
 
-    fn should_hold_rules(&self) -> bool {
-        self.no_commit || !self.district.is_empty()
+    fn is_done(&self) -> bool {
+        !self.is_down()
+            && self.has_noted(&self.packages.digest)
+            && self.installed.as_ref() == Some(&self.packages.release)
     }
 
-    /// Says what the cluster waits for.
-    async fn show_upgrade_status(client: &Client, output: Output) {
-        if let Ok(status) = client.show_status().await {
-            output.print_page_to_stderr(|page| rules::print_upgrade_progress(page, &status));
-        }
+    /// Whether its node has earlier rules than the package, or has begun to switch. `in_force` is the cluster's version.
+    fn must_switch(&self, in_force: Option<u32>) -> bool {
+        let mut known = in_force.into_iter().chain(self.installed.as_ref().map(|installed| installed.rules));
+        self.node.is_some() && (self.has_noted(SWITCHING) || known.any(|rules| rules < self.packages.release.rules))
     }
 
-    /// Refuses a package that does not fit, and finds the duties that it brings. `installed` has the machines that lack it.
-    async fn check_package_and_find_duties(
-        &self,
-        client: &Client,
-        output: Output,
-        inventory: &Inventory,
-        release: &Release,
-        installed: &[(&str, Option<Release>)],
-    ) -> Result<Duties, Failure> {
-        let found = match client.show_status().await {
-            Ok(status) => Findings::fetch(client, &status, inventory, release).await,
-            // Another package may be what brings the cluster back.
-            Err(error) => {
-                output.warn(msg!("upgrade-rules-unknown", error = with_causes!(error)));
-                Findings::default()
-            }
-        };
-        if !installed.is_empty() {
-            self.refuse_downgrade(found.rules, release, installed)?;
+    /// Installs the packages, restarts the service, and waits until it is back.
+    async fn install_and_restart(&self, client: &Client) -> Result<(), Failure> {
+        let Self { host, service, packages, .. } = self;
+        host.run_script(FORGET_DONE, &[service], None)?;
+        packages.install(host)?;
+        host.run_script(RESTART, &[service], None)?;
+        packages.release.require_installed(host)?;
+        tokio::time::sleep(NOTICED_AFTER).await;
+        if let Some(node) = self.node {
+            await_node_in_service(client, node).await?;
         }
-        let earliest = installed.iter().filter_map(|(_, installed)| Some(installed.as_ref()?.rules)).min();
-        let from = found.rules.or(earliest).unwrap_or(release.rules);
-        Ok(Duties::for_rules_upgrade(Step { from, to: release.rules, holds: self.should_hold_rules() }, &found))
+        host.run_script(NOTE_DONE, &[&packages.digest, service], None).map(drop)
     }
+}
 
-    fn refuse_downgrade(
-        &self,
-        in_force: Option<u32>,
-        release: &Release,
-        installed: &[(&str, Option<Release>)],
-    ) -> Result<(), Failure> {
-        let version = release.to_string();
-        if let Some(rules) = in_force.filter(|rules| release.rules < *rules) {
-            let message = msg!("upgrade-rules-too-old", version, rules);
-            return Err(Failure::failed(message).or_hint(msg!("hint-upgrade-package")));
+/// No node would start with such a package. Without an answer from the cluster, the installed programs tell.
+fn refuse_earlier_rules(release: &Release, in_force: Option<u32>, machines: &[Machine<'_>]) -> Result<(), Failure> {
+    let installed = machines.iter().filter(|it| it.node.is_some()).filter_map(|it| Some(it.installed.as_ref()?.rules));
+    match in_force.or_else(|| installed.max()) {
+        Some(rules) if release.rules < rules => {
+            let message = msg!("upgrade-rules-too-old", version = release.to_string(), rules);
+            Err(Failure::failed(message).or_hint(msg!("hint-upgrade-package")))
         }
-        let mut known = installed.iter().filter_map(|(machine, installed)| Some((*machine, installed.as_ref()?)));
-        let later = known.find(|(_, installed)| release.is_older_than(installed) && !self.allow_downgrade);
-        let Some((machine, later)) = later else { return Ok(()) };
-        let message = msg!("upgrade-package-earlier", version, machine, installed = later.to_string());
-        Err(Failure::failed(message).or_hint(msg!("hint-upgrade-downgrade")))
+        Some(_) | None => Ok(()),
     }
+}
+
+/// Returns the plan as JSON.
+fn show_plan(open: &[Machine<'_>], unreached: &[String], release: &Release, output: Output) -> serde_json::Value {
+    let to = release.to_string();
+    let rows: Vec<_> = open.iter().map(|it| (it.host.name(), it.installed.as_ref().map(Release::to_string))).collect();
+    output.print_page_to_stderr(|page| {
+        if open.is_empty() && unreached.is_empty() {
+            page.write_message(msg!("deploy-nothing-to-do"));
+        }
+        page.write_table_if_any(
+            &rows,
+            &columns![it: (&str, Option<String>); machine: it.0, installed_version: it.1.clone(), new_version: to],
+        );
+        if open.iter().any(|it| it.installed.as_ref().is_some_and(|installed| release.is_older_than(installed))) {
+            page.write_message(msg!("upgrade-goes-back"));
+        }
+    });
+    let steps: Vec<_> = rows.iter().map(|(machine, from)| fields![machine, from: from.clone(), to]).collect();
+    let machines: Vec<_> = rows.iter().map(|(machine, _)| machine).collect();
+    keys![machines, steps, left_out: unreached.to_vec()].to_json()
+}
+
+fn rehearse_switch<'a>(
+    machines: Vec<Machine<'a>>,
+    client: &'a Client,
+    status: Option<&ShowStatusResponse>,
+    output: Output,
+) -> Result<Option<Switch<'a>>, Failure> {
+    let Some(release) = machines.first().map(|machine| &machine.packages.release) else { return Ok(None) };
+    // This program reads the surveys that the package's program writes.
+    if release.rules != rules::CURRENT {
+        return Err(Failure::failed(msg!("upgrade-needs-own-program", version = release.to_string())));
+    }
+    let machines = machines.into_iter().filter_map(|Machine { node, packages, installed, .. }| {
+        Some(switch::Machine { node: node?, packages, installed })
+    });
+    let switch = Switch::rehearse(machines.collect(), client, status, output)?;
+    switch.show_plan();
+    Ok(Some(switch))
 }
 
 /// Finds the nodes that the cluster knows by another address than the inventory's. Other clusters have the same node
 /// numbers, so a disk's marker must name this cluster and that number.
-async fn adopt_cluster_addresses(client: &Client, output: Output, inventory: &mut Inventory) {
-    let Ok(status) = client.show_status().await else { return };
+fn adopt_cluster_addresses(client: &Client, status: &ShowStatusResponse, output: Output, inventory: &mut Inventory) {
     let mut strangers: Vec<_> = inventory.nodes.iter_mut().collect();
     strangers.retain(|node| status.nodes.iter().all(|known| !node.is_at(&known.address)));
     let asked = map_in_parallel(&strangers, |node| {
@@ -249,28 +290,6 @@ async fn adopt_cluster_addresses(client: &Client, output: Output, inventory: &mu
             node.adopt_cluster_address(address);
         }
     }
-}
-
-/// Installs the packages, restarts the service, and waits until it is back.
-async fn install_and_restart(
-    client: &Client,
-    (host, service, node): &Machine<'_>,
-    packages: &Packages,
-    release: &Release,
-) -> Result<(), Failure> {
-    host.run_script(FORGET_DONE, &[service], None)?;
-    packages.install(host)?;
-    host.run_script(RESTART, &[service], None)?;
-    if Release::parse_version_output(&host.run_script(INSTALLED, &[], None)?).as_ref() != Some(release) {
-        let message = msg!("upgrade-other-program", machine = host.name(), version = release.to_string());
-        return Err(Failure::failed(message).or_hint(msg!("hint-upgrade-other-program")));
-    }
-    tokio::time::sleep(NOTICED_AFTER).await;
-    if let Some(node) = node {
-        await_node_in_service(client, node).await?;
-    }
-    host.run_script(NOTE_DONE, &[&packages.digest, service], None)?;
-    Ok(())
 }
 
 fn has_line(said: &str, wanted: &str) -> bool {
