@@ -13,7 +13,7 @@ use strongroom_bootstrap::home::{HOME, NodeHome, offline_node_failure};
 use strongroom_client::Failure;
 use strongroom_i18n::text_file;
 use strongroom_node::Config;
-use strongroom_node::offline::migration::{self, Cut, LocalNode, NextStep, Order, Survey};
+use strongroom_node::offline::migration::{self, Cut, LocalNode, NextStep, ORDER_FILE, Order, Survey};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::parse::parse_timeout;
 use strongroom_types::{Joint, Message, NodeId, PrincipalId, msg};
@@ -68,7 +68,11 @@ impl Migrate {
             return output.print_raw_text(&lines.collect::<String>());
         }
         for file in &self.with {
-            migration.others.extend(read_surveys(file)?);
+            for survey in read_surveys(file)? {
+                if !migration.others.contains(&survey) {
+                    migration.others.push(survey);
+                }
+            }
         }
         migration.earlier_program = self.earlier_program;
         migration.operator = self.operator.map(|name| name.to_string()).or(migration.operator);
@@ -85,6 +89,15 @@ pub(crate) fn migrate_if_needed(files: impl Iterator<Item = PathBuf>, output: Ou
         Migration::lock(configs, output)?.run()?;
     }
     Ok(())
+}
+
+/// Fails unless most voters hold the order, so that another node may do without it.
+pub(crate) fn require_most_voters(order: &Order, surveys: &[Survey]) -> Result<(), Failure> {
+    if order.is_held_by_most_voters(surveys) {
+        return Ok(());
+    }
+    let failure = Failure::failed(msg!("migration-order-not-held", source = order.cut.source));
+    Err(failure.or_hint(msg!("hint-migration-begin-again")))
 }
 
 /// The surveys in a text, one on each line.
@@ -123,7 +136,7 @@ impl Migration {
             let is_local =
                 |other: &Survey| own.iter().any(|own| (own.cluster, own.node) == (other.cluster, other.node));
             let all: Vec<_> = own.iter().chain(self.others.iter().filter(|other| !is_local(other))).cloned().collect();
-            match migration::decide_next_step(&all).map_err(offline_node_failure)? {
+            match migration::decide_next_step(&all).map_err(|error| self.explain(offline_node_failure(error)))? {
                 NextStep::Nothing => {
                     self.output.warn(msg!("migration-not-needed"));
                     return Ok(json);
@@ -152,6 +165,17 @@ impl Migration {
         }
     }
 
+    /// A node that is named alone was meant to switch, so what it lacks is an order that fits.
+    fn explain(&self, failure: Failure) -> Failure {
+        let ([(_, node)], []) = (&self.nodes[..], &self.others[..]) else { return failure };
+        let folder = node.order_folder();
+        if folder.join(ORDER_FILE).exists() {
+            let node = node.config().node;
+            return Failure::failed(msg!("migration-node-has-run", node)).or_hint(msg!("hint-migration-begin-again"));
+        }
+        failure.or_hint(msg!("hint-migration-copy-order", path = folder.display()))
+    }
+
     fn survey(&self) -> Result<Vec<Survey>, Failure> {
         self.nodes.iter().map(|(_, node)| node.survey().map_err(offline_node_failure)).collect()
     }
@@ -173,21 +197,14 @@ impl Migration {
     fn switch(&self, surveys: &[Survey], order: Option<&Order>) -> Result<(), Failure> {
         let mut steps = Vec::new();
         for ((_, node), survey) in self.nodes.iter().zip(surveys).filter(|(_, survey)| survey.position().is_some()) {
-            match order {
-                Some(order) if order.cut.nodes.contains_key(&survey.node) => {
-                    if survey.order.as_ref() != Some(order) {
-                        let source = order.cut.source;
-                        return Err(Failure::failed(msg!("migration-order-missing", node = survey.node, source)));
-                    }
-                    // A node that cannot follow must show before the first one has switched.
-                    node.check_switch(order).map_err(offline_node_failure)?;
-                    steps.push((node, Some(order)));
-                }
-                order => {
-                    order.map_or(Ok(()), |order| order.require_most_voters(surveys)).map_err(offline_node_failure)?;
-                    steps.push((node, None));
-                }
+            let held = order.filter(|order| survey.order.as_ref() == Some(order));
+            match (held, order) {
+                // A node that cannot follow must show before the first one has switched.
+                (Some(order), _) => node.check_switch(order).map_err(offline_node_failure)?,
+                (None, Some(order)) => require_most_voters(order, surveys)?,
+                (None, None) => {}
             }
+            steps.push((node, held));
         }
         for (node, order) in steps {
             let id = node.config().node;

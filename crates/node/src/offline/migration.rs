@@ -15,7 +15,7 @@ mod folders;
 mod order;
 mod survey;
 
-use std::fs::File;
+use std::{fs::File, path::Path};
 
 use anyhow::{Context, bail, ensure};
 use strongroom_custody::indexes;
@@ -103,6 +103,11 @@ impl LocalNode {
     #[must_use]
     pub const fn cluster(&self) -> ClusterId {
         self.cluster
+    }
+
+    #[must_use]
+    pub fn order_folder(&self) -> &Path {
+        &self.folders.order
     }
 
     /// Migrates the node's own state in memory. The node may be running. `None` if there is nothing to migrate.

@@ -127,7 +127,7 @@ pub enum NextStep {
     RunEarlierProgram(Message),
     /// The source writes the order, and every node of the cut gets it.
     WriteOrder(Cut),
-    /// The nodes of the order switch by it. Any other switches without a state, and so do all once the order is gone.
+    /// The nodes that hold the order switch by it. Any other switches without a state, if most voters hold the order or it is gone.
     Switch(Option<Order>),
 }
 
@@ -253,7 +253,8 @@ impl Survey {
 
 impl fmt::Display for Survey {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{PREFIX}{}", hex::encode(encode(self)))
+        let bytes = encode(self);
+        write!(formatter, "{PREFIX}{}:{}", hex::encode(&bytes), blake3::hash(&bytes))
     }
 }
 
@@ -261,8 +262,12 @@ impl FromStr for Survey {
     type Err = Message;
 
     fn from_str(line: &str) -> Result<Self, Message> {
-        let bytes = line.trim().strip_prefix(PREFIX).and_then(|digits| hex::decode(digits).ok());
-        bytes.and_then(|bytes| minicbor::decode(&bytes).ok()).ok_or_else(|| msg!("migration-survey-unreadable"))
+        let parse = || {
+            let (digits, checksum) = line.trim().strip_prefix(PREFIX)?.split_once(':')?;
+            let bytes = hex::decode(digits).ok().filter(|bytes| blake3::hash(bytes).to_hex().as_str() == checksum)?;
+            minicbor::decode(&bytes).ok()
+        };
+        parse().ok_or_else(|| msg!("migration-survey-unreadable"))
     }
 }
 
@@ -274,17 +279,12 @@ impl Position {
 }
 
 impl Order {
-    /// Fails unless most voters hold this order. With fewer, no node could get a state from the migrated cluster.
-    pub fn require_most_voters(&self, surveys: &[Survey]) -> anyhow::Result<()> {
-        for voters in &self.cut.voter_sets {
-            let holds = |survey: &&Survey| voters.contains(&survey.node) && survey.order.as_ref() == Some(self);
-            let count = surveys.iter().filter(holds).count();
-            ensure!(
-                count > voters.len() / 2,
-                msg!("migration-voters-missing", count, voters = voters.len()).into_error()
-            );
-        }
-        Ok(())
+    /// With fewer, no other node could get a state from the migrated cluster.
+    #[must_use]
+    pub fn is_held_by_most_voters(&self, surveys: &[Survey]) -> bool {
+        let holders: BTreeSet<_> =
+            surveys.iter().filter(|it| it.order.as_ref() == Some(self)).map(|it| it.node).collect();
+        self.cut.voter_sets.iter().all(|voters| voters.intersection(&holders).count() > voters.len() / 2)
     }
 }
 
@@ -376,8 +376,8 @@ mod tests {
         let by_order = NextStep::Switch(Some(order.clone()));
         assert_eq!(cut_of(&[holding[0].clone(), holding[1].clone(), all[2].clone()]), order.cut);
         assert_eq!(decide_next_step(&holding[1..]).unwrap(), by_order, "the absent source may have switched");
-        order.require_most_voters(&holding[1..]).unwrap();
-        order.require_most_voters(&[holding[0].clone(), earlier(4, 9, 9)]).unwrap_err();
+        assert!(order.is_held_by_most_voters(&holding[1..]));
+        assert!(!order.is_held_by_most_voters(&[holding[0].clone(), earlier(4, 9, 9)]));
 
         let switched = Survey { stage: Stage::Switched, ..holding[0].clone() };
         assert_eq!(decide_next_step(&[switched.clone(), all[1].clone()]).unwrap(), by_order);
@@ -399,5 +399,6 @@ mod tests {
         assert_eq!(format!(" {survey}\r\n").parse(), Ok(survey.clone()));
         let line = survey.to_string();
         assert!(line[..line.len() - 2].parse::<Survey>().is_err());
+        assert!(line.replacen("0101", "0102", 1).parse::<Survey>().is_err(), "a digit was mistyped");
     }
 }

@@ -98,6 +98,36 @@ fn a_ledger_that_lacks_what_a_node_has_verified_is_not_migrated() {
 }
 
 #[test]
+fn a_node_that_has_run_since_its_survey_refuses_the_order_and_the_migration_can_begin_again() {
+    let folder = extract("86bacf7");
+    let root = folder.path();
+    let data = |node: &str| root.join(format!("cluster/nodes/{node}/data"));
+    let undo_switch = |node: &str| {
+        fs::remove_dir_all(data(node).join("meta")).expect("removes");
+        fs::rename(data(node).join("meta-migrated"), data(node).join("meta")).expect("moves");
+    };
+    // n2 is surveyed at the state of n3, which is behind. It then comes to its own, as if it had run.
+    let state = |node: &str| data(node).join("meta/state");
+    fs::rename(state("n2"), root.join("later")).expect("moves");
+    for (name, bytes) in read_files_below(&state("n3")) {
+        write_file_with_parents(&state("n2").join(name), &bytes);
+    }
+    run_for_json(BINARY.as_ref(), root, &migrate_command_line(&["n1", "n2", "n3"]));
+    undo_switch("n2");
+    fs::remove_dir_all(state("n2")).expect("removes");
+    fs::rename(root.join("later"), state("n2")).expect("moves");
+
+    assert_refused_with(root, &migrate_command_line(&["n2"]), "n2 has run since its survey");
+    assert_refused_with(root, &migrate_command_line(&["n1", "n2"]), "To begin again, start no node");
+    undo_switch("n1");
+    undo_switch("n3");
+    for node in ["n1", "n2", "n3"] {
+        fs::remove_dir_all(data(node).join("meta-migration")).expect("removes");
+    }
+    assert_eq!(column(&run_for_json(BINARY.as_ref(), root, &migrate_command_line(&NODES))["nodes"], "node"), NODES);
+}
+
+#[test]
 fn a_restore_does_not_pass_over_newer_metadata_of_an_earlier_release() {
     let folder = extract_ready_to_run("86bacf7");
     let root = folder.path();
@@ -126,7 +156,7 @@ fn nodes_on_separate_machines_are_migrated_by_hand_and_one_that_was_away_follows
     let voters = &NODES[..3];
     voters.iter().for_each(|node| survey(node));
     let with = "--with n1.survey --with n2.survey --with n3.survey";
-    assert_refused_with(&root, &on("n3", ""), "only 1 of 3 voters");
+    assert_refused_with(&root, &on("n3", ""), "If another node has written an order, copy it into");
     assert_refused_with(&root, &on("n3", "--with items.json"), "is not what `strongroom node migrate --survey` prints");
     assert_refused_with(&root, &on("n3", with), "has the newest state");
     let source = say(&format!("{} --dry-run", migrate_command_line(voters)))["source"].clone();

@@ -24,7 +24,7 @@ use super::inventory::Node;
 use super::packages::Packages;
 use super::release::Release;
 use super::restart::{LOOK_PATIENCE, await_cluster_in_service};
-use crate::migration::{RUN_SECONDS, Rehearsal, parse_surveys};
+use crate::migration::{RUN_SECONDS, Rehearsal, parse_surveys, require_most_voters};
 use crate::show;
 
 /// What a machine has noted in place of its package's digest while it takes part.
@@ -116,6 +116,11 @@ impl<'a> Switch<'a> {
         let changes = self.machines.iter().find_map(|(_, rehearsal)| rehearsal.as_ref()?.changes.as_ref());
         self.output.print_page_to_stderr(|page| {
             page.write_message(msg!("upgrade-switch-plan"));
+            page.write_message(if changes.is_some() {
+                msg!("upgrade-rehearsed")
+            } else {
+                msg!("migration-no-earlier-state")
+            });
             for line in changes.iter().flat_map(|changes| changes.describe()) {
                 page.write_message(line);
             }
@@ -235,7 +240,7 @@ impl<'a> TakingPart<'a> {
                     last_cut = Some(cut);
                 }
                 NextStep::Switch(order) => {
-                    order.map_or(Ok(()), |order| order.require_most_voters(&all)).map_err(offline_node_failure)?;
+                    order.map_or(Ok(()), |order| require_most_voters(&order, &all))?;
                     self.run_or_leave_out(&earlier, |(node, _)| migrate(node));
                     return Ok(());
                 }
