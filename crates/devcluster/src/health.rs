@@ -101,6 +101,10 @@ fn first_fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Messag
     if status.leader.is_empty() {
         return Some(msg!("cluster-has-no-leader"));
     }
+    // Until then it gives no receipt, and could not be restored.
+    if status.checkpoint_size == 0 {
+        return Some(msg!("current-voters-without-checkpoint"));
+    }
     // Only these: the cluster's folder also has nodes that were removed.
     let nodes = healthy.len();
     let known = status.nodes.iter().filter(|node| healthy.contains(&node.name)).count();
@@ -141,6 +145,8 @@ mod tests {
         let mut status = ShowStatusResponse { nodes: vec![node("n1", "healthy")], ..ShowStatusResponse::default() };
         assert_eq!(first_fault(&status, &both).map(|why| why.render_english()).as_deref(), Some("there is no leader"));
         status.leader = "n1".to_owned();
+        assert_eq!(first_fault(&status, &both[..1]), Some(msg!("current-voters-without-checkpoint")));
+        status.checkpoint_size = 1;
         assert_eq!(
             first_fault(&status, &both).map(|why| why.render_english()).as_deref(),
             Some("1 of 2 nodes are registered")
