@@ -156,7 +156,7 @@ pub(crate) fn form_too_large_page(v: &PageRequest) -> Answer {
 
 /// The roles that a message of the cluster names.
 pub(crate) fn roles_named_in_message(message: &Message) -> Vec<Role> {
-    // A node of rules version 1 sends sentences.
+    // What rules version 1 stored holds sentences.
     if let Message::Prose(english) = message {
         version_1::recognise_message(english).mentioned_roles()
     } else {

@@ -1,4 +1,4 @@
-//! Finds the message in a sentence of rules version 1, so that old records and old nodes read well in Chinese.
+//! Finds the message in a sentence of rules version 1, so that old records read well in Chinese.
 //!
 //! This is the only place that matches finished English, and its table never changes. It can take a name for a term,
 //! so its result is only shown, and nothing is decided by it.
