@@ -166,7 +166,9 @@ def key_device(world):
     def files_with(key):
         forms = (key, key.hex().encode(), key.hex().upper().encode(), base64.b64encode(key)[:40])
         found = set()
-        for path in (it for it in (world.folder / "c/nodes").rglob("*") if it.is_file()):
+        # The nodes run, and `rglob` fails at a folder that goes meanwhile.
+        paths = (Path(folder, name) for folder, _, names in os.walk(world.folder / "c/nodes") for name in names)
+        for path in (it for it in paths if it.is_file()):
             with contextlib.suppress(FileNotFoundError):
                 content = path.read_bytes()
                 found |= {path for form in forms if form in content}

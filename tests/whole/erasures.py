@@ -1,6 +1,7 @@
 """Disposals and removals from their proposal to their certificate, and what must be true when a life has settled."""
 
 import contextlib
+import os
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -154,8 +155,9 @@ def check_certificate(life: Life, erasure: Erasure, verified: Any) -> None:
 def search(folder: Path, marker: bytes, decrypts: bool = False) -> list[str]:
     """The files that hold a marker. Copies are decrypted as the manual says."""
     found = []
-    for path in folder.rglob("*"):
-        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
+    # Nodes may be running, and `rglob` fails at a folder that goes meanwhile.
+    for path in (Path(parent, name) for parent, _, names in os.walk(folder) for name in names):
+        with contextlib.suppress(FileNotFoundError):
             data = path.read_bytes()
             if decrypts and path.suffix == ".enc":
                 cipher = ["-aes-256-ctr", "-K", path.with_suffix(".key").read_text()[:64], "-iv", "0" * 32]
