@@ -11,7 +11,7 @@ use std::{
 
 use anyhow::{Context, ensure};
 use strongroom_files::file;
-use strongroom_types::msg;
+use strongroom_types::{NodeId, msg};
 
 use super::order::ORDER_FILE;
 use crate::{Config, kind::delete_path_durably, offline::backup::move_durably};
@@ -20,6 +20,7 @@ use crate::{Config, kind::delete_path_durably, offline::backup::move_durably};
 const MARK_FILE: &str = "MIGRATED";
 
 pub(super) struct Folders {
+    node: NodeId,
     metadata: PathBuf,
     pub(super) order: PathBuf,
     draft: PathBuf,
@@ -30,6 +31,7 @@ impl Folders {
     pub(super) fn of(config: &Config) -> Self {
         let beside = |name| config.meta_dir.with_file_name(name);
         Self {
+            node: config.node,
             metadata: config.meta_dir.clone(),
             order: beside("meta-migration"),
             draft: beside("meta-migrating"),
@@ -44,7 +46,10 @@ impl Folders {
         let is_plain_folder = own.is_dir() && own.dev() == fs::metadata(self.metadata.with_file_name("."))?.dev();
         ensure!(is_plain_folder, msg!("migration-folder-not-movable", path).into_error());
         let other_path = self.earlier.display();
-        ensure!(!self.earlier.exists(), msg!("migration-two-metadata-folders", path, other_path).into_error());
+        ensure!(
+            !self.earlier.exists(),
+            msg!("migration-two-metadata-folders", path, other_path, node = self.node).into_error()
+        );
         Ok(())
     }
 

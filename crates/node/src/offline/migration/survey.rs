@@ -144,7 +144,7 @@ pub fn decide_next_step(surveys: &[Survey]) -> anyhow::Result<NextStep> {
     }
     if let Some(first) = switched.first() {
         if let Some(other) = switched.iter().find(|survey| survey.order != first.order) {
-            bail!(msg!("migration-of-other-state", node = other.node, first = first.node).into_error());
+            bail!(msg!("migration-orders-differ", node = other.node, first = first.node).into_error());
         }
         return Ok(NextStep::Switch(first.order.clone()));
     }
