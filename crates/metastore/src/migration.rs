@@ -89,15 +89,17 @@ impl EarlierState {
         Ok((found, Changes(overlay.into_changes())))
     }
 
-    /// Writes this state into the new folder `to`, for the nodes that are behind.
+    /// Writes this state durably into the new folder `to`, for the nodes that are behind.
     pub fn export(&self, to: &Path) -> Result<(), StoreError> {
         copy_database(self.view.live.path(), to)?;
         // Such a node may have attested the erasure of a key whose row is deleted here, and still in the files.
         let before = Live::open_and_adopt(to)?.compact_wrapped_keys()?;
-        match before.into_iter().find(|file| file.exists()) {
-            Some(path) => Err(StoreError::SnapshotFile { path, detail: "it was not compacted".to_owned() }),
-            None => Ok(()),
+        if let Some(path) = before.into_iter().find(|file| file.exists()) {
+            return Err(StoreError::SnapshotFile { path, detail: "it was not compacted".to_owned() });
         }
+        // RocksDB syncs only what it needs, and an order vouches for every file, and for the absence of others.
+        list_database_files(to)?.iter().try_for_each(|name| durable::sync(&to.join(name)))?;
+        Ok(durable::sync(to)?)
     }
 }
 

@@ -147,7 +147,10 @@ impl LocalNode {
         let (replica, format) = self.require_earlier_replica()?;
         ensure!(replica.state.last_applied() == Some(cut.entry), self.has_run());
         // Other nodes may hold that order already. A second one, in another's name, would give them other rows.
-        if let Some(held) = Order::read(&self.folders.order)?.filter(|held| held.cut == *cut) {
+        if let Some(held) = Order::read(&self.folders.order)?
+            && held.cut == *cut
+            && self.open_exported_state(&held).is_ok()
+        {
             return Ok(held);
         }
         let occasion = cut.to_occasion(operator);

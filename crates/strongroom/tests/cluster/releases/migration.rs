@@ -30,6 +30,8 @@ use crate::BINARY;
 /// Points that `make test` plays. `MIGRATION_CUTS` names another number, and `make soak` plays all.
 const CUTS: usize = 16;
 const CUTS_PER_TRIAL: usize = 400;
+/// The changes that are numbered. The syncs of the folders above are not.
+const COUNTED: &str = "/cluster/";
 /// The node whose state is taken, and one that is behind. More would repeat the same writes.
 const CUT_NODES: [&str; 2] = ["n2", "n3"];
 
@@ -219,13 +221,19 @@ fn a_migration_survives_a_power_cut_at_any_write_or_sync() {
     let (trial, mut random) = (Trial::new(), Random::new(1));
     trial.shim.set_rules(&[Rule::Trace]);
     assert!(!trial.migrate_and_report_if_killed());
-    let changes = u32::try_from(trial.shim.take_trace("cluster").len()).expect("few");
-    assert!(changes > 100, "a migration changes hardly anything: {changes}");
+    let mut changes = trial.shim.take_trace("cluster");
+    changes.retain(|path| path.contains(COUNTED));
+    assert!(changes.len() > 100, "a migration changes hardly anything: {}", changes.len());
 
     let fates = [(Moment::Before, Loss::All), (Moment::After, Loss::Some), (Moment::After, Loss::Torn)];
-    let mut points: Vec<_> = (1..=changes).flat_map(|number| fates.map(|fate| (number, fate))).collect();
-    // Two moves and their syncs come last for each node, and are always played.
-    let mut chosen = points.split_off(points.len() - 4 * CUT_NODES.len() * fates.len());
+    // The moves of whole folders and their syncs are always played.
+    let is_move =
+        |path: &str| ["data", "data/meta", "data/meta-migrated"].iter().any(|end| Path::new(path).ends_with(end));
+    let numbered = |moves: bool| (1..).zip(&changes).filter(move |(_, path)| is_move(path) == moves);
+    let points_of = |moves| numbered(moves).flat_map(|(number, _)| fates.map(|fate| (number, fate))).collect();
+    let mut points: Vec<_> = points_of(false);
+    let mut chosen: Vec<_> = points_of(true);
+    assert!(chosen.len() >= 4 * CUT_NODES.len() * fates.len(), "each node has two moves and their syncs: {changes:#?}");
     let count = std::env::var("MIGRATION_CUTS").map_or(CUTS, |count| count.parse().expect("a number"));
     chosen.extend((0..count.min(points.len())).map(|_| points.swap_remove(random.next_index(points.len()))));
     // A point mostly waits for syncs, so many points are shared among trials.
@@ -275,7 +283,7 @@ impl Trial {
         for (number, (moment, loss)) in points {
             eprintln!("{}: {moment:?} change {number}, {loss:?}", std::thread::current().name().expect("a name"));
             trial.reset();
-            trial.shim.set_rules(&[Rule::Kill { number: *number, moment: *moment, path: "/cluster/" }]);
+            trial.shim.set_rules(&[Rule::Kill { number: *number, moment: *moment, path: COUNTED }]);
             reached += usize::from(trial.migrate_and_report_if_killed());
             undone += usize::from(trial.shim.cut_power("cluster", *loss, &mut random) != Undone::default());
             for home in trial.homes() {
