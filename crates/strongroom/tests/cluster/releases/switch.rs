@@ -198,10 +198,11 @@ impl World {
         for first in (0..count).step_by(AT_ONCE) {
             let folder = self.cluster.scratch_path("small");
             fs::create_dir(&folder).expect("a folder");
-            for number in first..count.min(first + AT_ONCE) {
-                fs::write(folder.join(format!("note-{number}")), format!("note {number}")).expect("writes");
+            let files: Vec<_> = (first..count.min(first + AT_ONCE)).map(|number| format!("small/{number}")).collect();
+            for file in &files {
+                fs::write(self.cluster.scratch_path(file), file).expect("writes");
             }
-            self.run_for_json(&self.old, &format!("ingest small --device D1 --unit U1 {TIMES}"));
+            self.run_for_json(&self.old, &format!("ingest {} --device D1 --unit U1 {TIMES}", files.join(" ")));
             fs::remove_dir_all(folder).expect("removes");
         }
     }
