@@ -37,7 +37,8 @@ nouns! {
 nouns! {
     /// Commands that look after a cluster; help lists them last.
     pub enum MaintenanceCommand {
-        Cluster(cluster::Cluster) subcommand => block_on_single_thread;
+        // A node that stops waits for its connections to answer, and this command blocks in `ssh` while it stops one.
+        Cluster(cluster::Cluster) subcommand => block_on_multi_thread;
         Backup(backup::Backup) subcommand => block_on_multi_thread;
         Archive(archive::Archive) subcommand => block_on_multi_thread;
         Witness(witness::Witness) subcommand => block_on_single_thread;

@@ -10,7 +10,7 @@ pub fn block_on_single_thread<'a>(work: impl Future<Output = Outcome> + 'a) -> O
     build_and_block_on(&mut tokio::runtime::Builder::new_current_thread(), Box::pin(work))
 }
 
-/// For commands that move footage: encryption of one connection and hashing of another share no thread.
+/// For commands that move footage or block: their connections are served by other threads.
 pub fn block_on_multi_thread<'a>(work: impl Future<Output = Outcome> + 'a) -> Outcome {
     build_and_block_on(tokio::runtime::Builder::new_multi_thread().worker_threads(2), Box::pin(work))
 }
