@@ -301,7 +301,7 @@ fn why_disk_refuses_shards(stat: &DiskStat) -> String {
     let path = stat.path.display();
     match &stat.state {
         DiskState::InService => String::new(),
-        DiskState::Full => format!("{path}: no space above the reserve"),
+        DiskState::Full => format!("{path}: no space above the reserve, or no quota or inode left"),
         DiskState::Rebuilding => format!("{path}: its index is being built from its segments; then it serves again"),
         DiskState::Failed { why } if stat.path.as_os_str().is_empty() => why.clone(),
         DiskState::Failed { why } => format!("{path}: {why}"),

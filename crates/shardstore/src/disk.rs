@@ -68,6 +68,8 @@ pub struct StoreSettings {
     pub open_segments: usize,
     /// Concurrent reads of one disk.
     pub reads: usize,
+    /// A disk that has written nothing for this long tries a write, so that its state is observed.
+    pub probe_after: Duration,
 }
 
 impl Default for StoreSettings {
@@ -78,6 +80,7 @@ impl Default for StoreSettings {
             group_bytes: 32 << 20,
             open_segments: 64,
             reads: 32,
+            probe_after: Duration::from_secs(10),
         }
     }
 }
@@ -590,6 +593,7 @@ impl Life {
             previous: resume.previous,
             segment_bytes: self.settings.segment_bytes,
             group_bytes: self.settings.group_bytes,
+            probe_after: self.settings.probe_after,
         };
         self.shared.recovered.set(report).expect("a disk is opened once");
         let _ = said.send(Ok(()));

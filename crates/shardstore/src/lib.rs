@@ -38,6 +38,7 @@ mod chore;
 mod disk;
 mod marker;
 mod permit;
+mod probe;
 mod proof;
 pub mod restore;
 mod trust;

@@ -3,6 +3,7 @@
 use std::{
     collections::VecDeque,
     sync::{Condvar, Mutex, MutexGuard, PoisonError},
+    time::Instant,
 };
 
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
@@ -44,6 +45,8 @@ pub(crate) enum Job {
 pub(crate) enum Work {
     Puts(Vec<PutJob>),
     Erase(EraseJob),
+    /// Nothing is queued, and it is time to try a write.
+    Probe,
 }
 
 /// The queue takes no more jobs.
@@ -105,14 +108,17 @@ impl Queue {
     }
 
     /// Waits for work: all puts at the front up to about `bytes_max`, or one erase; none when closed and empty.
-    pub(crate) fn wait_and_take_next_work(&self, bytes_max: usize) -> Option<Work> {
+    pub(crate) fn wait_and_take_next_work(&self, bytes_max: usize, probe_at: Instant) -> Option<Work> {
         let mut state = self.lock();
         loop {
             match state.jobs.pop_front() {
                 Some(Job::Erase(job)) => return Some(Work::Erase(job)),
                 Some(Job::Put(first)) => return Some(Work::Puts(gather_puts(&mut state.jobs, first, bytes_max))),
                 None if state.closed => return None,
-                None => state = self.wake.wait(state).unwrap_or_else(PoisonError::into_inner),
+                None => {
+                    let Some(left) = probe_at.checked_duration_since(Instant::now()) else { return Some(Work::Probe) };
+                    state = self.wake.wait_timeout(state, left).unwrap_or_else(PoisonError::into_inner).0;
+                }
             }
         }
     }

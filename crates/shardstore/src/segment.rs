@@ -42,6 +42,8 @@ pub(crate) trait SegmentFile: Send {
 pub(crate) trait SegmentFiles: Send + Sync {
     /// Creates a file that must not be there yet.
     fn create(&self, path: &Path) -> io::Result<Box<dyn SegmentFile>>;
+    /// Creates a file that has no name in `folder`, and so leaves nothing behind.
+    fn create_unnamed(&self, folder: &Path) -> io::Result<Box<dyn SegmentFile>>;
     /// Deallocates a range of a file; it reads as zeros from then on.
     fn punch_hole(&self, file: &File, offset: u64, length: u64) -> io::Result<()>;
 }
@@ -54,6 +56,10 @@ impl SegmentFiles for RealFiles {
         // Create first, then reopen: a file system without O_DIRECT may fail the open after it has created the file.
         OpenOptions::new().write(true).create_new(true).open(path)?;
         Ok(Box::new(open_direct_if_supported(OpenOptions::new().write(true), path)?.0))
+    }
+
+    fn create_unnamed(&self, folder: &Path) -> io::Result<Box<dyn SegmentFile>> {
+        Ok(Box::new(tempfile::tempfile_in(folder)?))
     }
 
     fn punch_hole(&self, file: &File, offset: u64, length: u64) -> io::Result<()> {
@@ -79,6 +85,11 @@ impl SegmentFile for File {
     fn truncate(&self, length: u64) -> io::Result<()> {
         self.set_len(length)
     }
+}
+
+/// Whether a write ran out of space. Not for syncs: after a failed sync the contents of the medium are unknown.
+pub(crate) fn is_no_space(error: &io::Error) -> bool {
+    matches!(error.raw_os_error(), Some(libc::ENOSPC | libc::EDQUOT))
 }
 
 /// Opens with `O_DIRECT` if the file system supports it, and returns whether it does.

@@ -51,7 +51,7 @@ pub(crate) struct Shared {
     pub(crate) failed: OnceLock<String>,
     /// Bytes that segments take on the medium.
     pub(crate) used_bytes: AtomicU64,
-    /// Size of the last record refused for lack of space; 0 if none was, or a put has succeeded since.
+    /// Size of the last write, if it was refused for lack of space; else 0.
     pub(crate) refused_bytes: AtomicU64,
     /// Serialises the hole punching of erases.
     pub(crate) erasing: Mutex<()>,
@@ -74,6 +74,13 @@ impl Shared {
     pub(crate) fn stop_writes(&self, why: String) -> String {
         tracing::error!(disk = %self.disk, path = %self.path.display(), error = why, "disk stopped for writes");
         self.failed.get_or_init(|| why).clone()
+    }
+
+    /// The disk is full until a later write succeeds.
+    pub(crate) fn note_no_space_for(&self, needed_bytes: u64) {
+        if self.refused_bytes.swap(needed_bytes, Ordering::Relaxed) == 0 {
+            tracing::warn!(disk = %self.disk, needed_bytes, "disk is full");
+        }
     }
 
     /// Stops the disk unless its folder still holds the marker that was opened. Open files go on taking writes and
@@ -124,10 +131,10 @@ impl Shared {
             (Some(why), _) => DiskState::Failed { why: why.clone() },
             (None, Err(error)) => DiskState::Failed { why: format!("could not ask for its free space: {error}") },
             (None, Ok(_)) if self.recovered.get().is_none() => DiskState::Rebuilding,
-            (None, Ok(room)) => {
-                let needed = self.refused_bytes.load(Ordering::Relaxed).max(DISK_BLOCK_BYTES);
-                if room.free_bytes < needed { DiskState::Full } else { DiskState::InService }
-            }
+            // Free space proves nothing: a quota or a lack of inodes refuses writes too.
+            (None, Ok(_)) if self.refused_bytes.load(Ordering::Relaxed) > 0 => DiskState::Full,
+            (None, Ok(room)) if room.free_bytes < DISK_BLOCK_BYTES => DiskState::Full,
+            (None, Ok(_)) => DiskState::InService,
         };
         DiskStat {
             disk: self.disk,

@@ -8,11 +8,14 @@
 //! on the disk proves that all earlier groups were synced; its header says up to which offset. A write that runs out of
 //! space, in the segment or in the index, is truncated and refused. Any other failure stops the disk, because after a
 //! failed sync the contents of the medium are unknown. A process appends only to segments that it created.
+//!
+//! A writer without work [probes](crate::probe) the disk.
 
 use std::{
     collections::HashMap,
     fs, io, mem,
     sync::{Arc, atomic::Ordering},
+    time::{Duration, Instant},
 };
 
 use bytes::Bytes;
@@ -22,10 +25,10 @@ use crate::{
     EraseError, GetError, PutError, ShardAddress, ShardHeader,
     index::{Change, IndexError, Location, SegmentRow},
     layout::{self, Body, HEADER_BYTES, NAME_BLOCK_BYTES, Place, Previous, Record, SegmentName},
-    marker,
+    marker, probe,
     queue::{EraseJob, OtherContent, PutJob, Queue, Work},
     reading::{ReadFault, Source},
-    segment::{SegmentFile, SegmentFiles, Staging},
+    segment::{SegmentFile, SegmentFiles, Staging, is_no_space},
     shared::Shared,
 };
 
@@ -44,6 +47,9 @@ pub(crate) struct Writer {
     previous: Previous,
     segment_bytes: u64,
     group_bytes: usize,
+    probe_after: Duration,
+    /// When a write was last tried.
+    written_at: Instant,
 }
 
 /// The segment that is appended to.
@@ -61,6 +67,7 @@ pub(crate) struct Start {
     pub(crate) previous: Previous,
     pub(crate) segment_bytes: u64,
     pub(crate) group_bytes: usize,
+    pub(crate) probe_after: Duration,
 }
 
 /// A record to be appended.
@@ -125,6 +132,8 @@ impl Writer {
             previous: start.previous,
             segment_bytes: start.segment_bytes,
             group_bytes: start.group_bytes,
+            probe_after: start.probe_after,
+            written_at: Instant::now(),
         }
     }
 
@@ -132,13 +141,17 @@ impl Writer {
     pub(crate) fn run(mut self) {
         let _end = EndOfService(Arc::clone(&self.queue));
         let shared = Arc::clone(&self.shared);
-        while let Some(work) = self.queue.wait_and_take_next_work(self.group_bytes) {
+        while let Some(work) = self.queue.wait_and_take_next_work(self.group_bytes, self.written_at + self.probe_after) {
             let _running = shared.running.track_operation();
             // This marks a missing disk as failed, and each job below then reports that.
             let _ = self.shared.stop_writes_if_marker_gone();
             match work {
                 Work::Puts(jobs) => self.process_put_group(jobs),
                 Work::Erase(job) => self.erase(job),
+                Work::Probe => {
+                    probe::try_write(&shared, &mut self.staging);
+                    self.written_at = Instant::now();
+                }
             }
         }
     }
@@ -245,10 +258,7 @@ impl Writer {
     }
 
     fn answer_disk_full(&self, pending: Pending, error: PutError) {
-        let needed = layout::padded_record_size_bytes(pending.header.payload_bytes);
-        if self.shared.refused_bytes.swap(needed, Ordering::Relaxed) == 0 {
-            tracing::warn!(disk = %self.shared.disk, %error, "disk is full");
-        }
+        self.shared.note_no_space_for(layout::padded_record_size_bytes(pending.header.payload_bytes));
         pending.answer(Err(error));
     }
 
@@ -334,6 +344,7 @@ impl Writer {
         if let Some(why) = self.shared.failed.get() {
             return Err(AppendError::Failed(why.clone()));
         }
+        self.written_at = Instant::now();
         let mut active = match self.active.take() {
             Some(active) => active,
             None => self.create_segment()?,
@@ -473,9 +484,4 @@ fn fits_in_room(pending: &Pending, room: u64) -> bool {
 
 fn stop_writes_on_io_error(shared: &Shared, what: &str, error: &io::Error) -> AppendError {
     AppendError::Failed(shared.stop_writes(format!("could not {what}: {error}")))
-}
-
-/// Whether a write ran out of space. Not for syncs: after a failed sync the contents of the medium are unknown.
-fn is_no_space(error: &io::Error) -> bool {
-    matches!(error.raw_os_error(), Some(libc::ENOSPC | libc::EDQUOT))
 }

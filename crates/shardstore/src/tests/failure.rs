@@ -154,6 +154,39 @@ async fn a_write_that_finds_no_space_is_refused_and_the_disk_goes_on() {
 }
 
 #[tokio::test]
+async fn a_disk_with_free_space_is_full_while_its_writes_are_refused() {
+    let lab = Lab::new();
+    let files = Arc::new(FaultyFiles::default());
+    let disk = lab.open_disk_with_faulty_files(&files);
+    files.update_fault_plan(|plan| plan.fail_write = Some(libc::EDQUOT));
+    assert!(matches!(disk.put(sample_shard(1, 100_000)).await, Err(PutError::DiskFull { .. })));
+    assert_eq!(disk.stat().state, DiskState::Full);
+}
+
+#[tokio::test]
+async fn an_idle_disk_finds_out_by_itself_whether_it_can_write() {
+    let mut lab = Lab::new();
+    lab.settings.probe_after = std::time::Duration::from_millis(20);
+    let files = Arc::new(FaultyFiles::default());
+    let disk = lab.open_disk_with_faulty_files(&files);
+    let becomes = async |is_it: fn(&DiskState) -> bool| {
+        let look = async {
+            while !is_it(&disk.stat().state) {
+                tokio::time::sleep(lab.settings.probe_after).await;
+            }
+        };
+        tokio::time::timeout(std::time::Duration::from_secs(60), look).await.is_ok()
+    };
+    files.update_fault_plan(|plan| plan.fail_create = Some(libc::ENOSPC));
+    assert!(becomes(|state| *state == DiskState::Full).await);
+    files.update_fault_plan(|plan| plan.fail_create = None);
+    assert!(becomes(|state| *state == DiskState::InService).await);
+    files.update_fault_plan(|plan| plan.fail_write = Some(libc::EROFS));
+    assert!(becomes(|state| matches!(state, DiskState::Failed { .. })).await);
+    assert_eq!(list_files_recursively(&lab.disk_path().join("segments")), BTreeSet::new());
+}
+
+#[tokio::test]
 async fn a_full_disk_refuses_puts_keeps_its_reserve_and_recovers() {
     let mut lab = Lab::new();
     // 100 blocks, of which 5 are the reserve and one is the segment's name.

@@ -262,12 +262,22 @@ struct FaultyFile {
     plan: Arc<Plan>,
 }
 
-impl SegmentFiles for FaultyFiles {
-    fn create(&self, path: &Path) -> io::Result<Box<dyn SegmentFile>> {
+impl FaultyFiles {
+    fn create_by(&self, create: impl FnOnce() -> io::Result<Box<dyn SegmentFile>>) -> io::Result<Box<dyn SegmentFile>> {
         if let Some(error) = self.plan.state.lock().expect("lock").fail_create {
             return Err(io::Error::from_raw_os_error(error));
         }
-        Ok(Box::new(FaultyFile { inner: RealFiles.create(path)?, plan: Arc::clone(&self.plan) }))
+        Ok(Box::new(FaultyFile { inner: create()?, plan: Arc::clone(&self.plan) }))
+    }
+}
+
+impl SegmentFiles for FaultyFiles {
+    fn create(&self, path: &Path) -> io::Result<Box<dyn SegmentFile>> {
+        self.create_by(|| RealFiles.create(path))
+    }
+
+    fn create_unnamed(&self, folder: &Path) -> io::Result<Box<dyn SegmentFile>> {
+        self.create_by(|| RealFiles.create_unnamed(folder))
     }
 
     fn punch_hole(&self, file: &fs::File, offset: u64, length: u64) -> io::Result<()> {

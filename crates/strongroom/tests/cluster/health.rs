@@ -1,5 +1,6 @@
 //! Day two: what status, readiness, alerts and the doctor say while clocks are wrong and nodes are off.
 
+mod observed;
 mod rounds;
 mod town;
 

@@ -1,0 +1,31 @@
+//! The status tells what the nodes observe: a disk that refuses writes, a voter that falls behind, a node that runs twice.
+
+use strongroom_testkit::shim::{Call, Rule};
+use strongroom_testkit::{Cluster, Shape, Shim, wait_for};
+
+use crate::BINARY;
+
+const EDQUOT: i32 = 122;
+
+#[test]
+fn a_disk_over_its_quota_is_a_concern_without_any_upload_and_recovers() {
+    let (cluster, shim) = start_with_shim();
+    shim.set_rules(&[Rule::Fail { call: Call::Write, error: EDQUOT, path: "n2/disk0/segments" }]);
+    wait_for("the concern", || find_concern(&cluster, "DISK_NOT_WRITABLE").is_some_and(|it| it.contains("n2")));
+    shim.set_rules(&[]);
+    wait_for("its end", || find_concern(&cluster, "DISK_NOT_WRITABLE").is_none());
+}
+
+fn start_with_shim() -> (Cluster, Shim) {
+    let folder = tempfile::tempdir().expect("a folder");
+    let shim = Shim::new(&folder.path().join("shim"), &folder.path().join("cluster/nodes"));
+    let environment = shim.environment_variables(Some("node run"));
+    (Cluster::start_in_folder(folder, BINARY, Shape::three_nodes(), environment), shim)
+}
+
+/// The message of the concern with this code.
+fn find_concern(cluster: &Cluster, code: &str) -> Option<String> {
+    let status = cluster.status();
+    let found = status["concern_details"].as_array()?.iter().find(|concern| concern["code"] == code)?;
+    Some(found["message"].to_string())
+}
