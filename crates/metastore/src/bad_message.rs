@@ -19,6 +19,9 @@ pub enum BadMessage {
     /// A leader whose vote is not committed, or a candidate whose vote is.
     #[error("it leads without being elected, or asks for a vote that it says to have")]
     Vote,
+    /// A candidate that only this node's short log would let win.
+    #[error("it would lead without entry {index}, which is committed: start a voter that has it")]
+    LacksCommitted { index: u64 },
     /// Entries out of order, or of a later term than their leader's.
     #[error("entry {after} follows on {before}")]
     Order {

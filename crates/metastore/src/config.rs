@@ -95,7 +95,7 @@ impl MetastoreConfig {
             max_in_snapshot_log_to_keep: u64::MAX,
             // When this queue is full, Raft answers no heartbeat. It must outlast the installation of a snapshot.
             state_machine_channel_size: Some(1 << 16),
-            // A learner may return without its metadata. A voter that lost entries does not start: see `guard`.
+            // A learner may return empty, and a voter's machine may be set back: see `guard` and `led`.
             allow_log_reversion: Some(true),
             // A leader that restarts waits for an election timeout. If it stood at once, it could depose its successor,
             // and would do so even where `first_term` forbids elections.

@@ -160,7 +160,12 @@ impl Core {
         if request.vote.committed {
             return Err(BadMessage::Vote);
         }
-        self.validate_term(request.vote)
+        self.validate_term(request.vote)?;
+        // Raft itself refuses a log that is shorter than this node's, and tells the candidate of the newer vote.
+        if request.last_log_id < self.log.last_log_id() {
+            return Ok(());
+        }
+        self.led.check_candidate_has_committed(request.last_log_id)
     }
 
     fn validate_term(&self, said: Vote) -> Result<(), BadMessage> {

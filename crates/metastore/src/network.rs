@@ -149,6 +149,11 @@ impl RaftNetworkV2<TypeConfig> for Peer {
         let row = encoding::from_bytes::<VoteAnswerRow>("an answer to vote", &form).map_err(to_unreachable)?;
         let answer = VoteResponse::from(row);
         self.network.led.check_term_not_far_ahead(request.vote, answer.vote).map_err(to_unreachable)?;
+        // A candidate has voted for itself, so it must not win where it would refuse another. It still asks: only a
+        // refusal that names a longer log makes it hold back for the node that has one.
+        if answer.vote_granted {
+            self.network.led.check_candidate_has_committed(request.last_log_id).map_err(to_unreachable)?;
+        }
         Ok(answer)
     }
 

@@ -123,9 +123,11 @@ impl Metastore {
         let request = AppendEntriesRequest::from(row);
         check_vote_names_sender(from, &request.vote)?;
         self.log_and_reject_invalid(from, self.core().validate_append(&request).await)?;
+        let committed = request.leader_commit;
         let answer = self.core().raft.append_entries(request).await.map_err(stopped_error)?;
         if !matches!(answer, Err(AppendError::HigherVote(_))) {
             self.core().led.record_leader_contact();
+            self.core().led.record_committed(committed);
         }
         Ok(AppendResponse { response_cbor: encoding::to_bytes(&AppendAnswerRow::from(answer)).into() })
     }

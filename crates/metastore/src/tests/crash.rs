@@ -8,10 +8,15 @@ use std::{
     time::Duration,
 };
 
+use openraft::raft::AppendEntriesRequest;
+use strongroom_proto::peer;
 use strongroom_types::NodeId;
 
 use super::harness::{Cluster, DEADLINE, Ledger, Signers, all_rows, fast_timing_config, read_row_text, wait_until};
-use crate::{ChannelError, CosignError, GuardError, Metastore, MetastoreConfig, OpenError, PeerChannels, StoreError};
+use crate::{
+    ChannelError, CosignError, GuardError, Metastore, MetastoreConfig, OpenError, PeerChannels, RaftRole, StoreError,
+    encoding::{self, AppendRow},
+};
 
 const N1: NodeId = NodeId(1);
 const N2: NodeId = NodeId(2);
@@ -125,6 +130,50 @@ async fn a_node_put_back_in_time_does_not_open() {
     std::fs::remove_file(cluster.guard_file_path(N1)).unwrap();
     let refused = cluster.start_node(N1).await.unwrap_err();
     assert!(matches!(refused, OpenError::Guard(GuardError::Missing { .. })), "{refused}");
+    cluster.kill_all_nodes().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_voter_that_was_set_back_with_its_guard_elects_nobody_who_lacks_what_it_had() {
+    let mut cluster = Cluster::start_with_voters(3, |_| {}).await;
+    let leader = cluster.wait_for_leader().await;
+    let [back, away] = [1, 2].map(|step| NodeId((leader.0 + step - 1) % 3 + 1));
+    cluster.wait_and_assert_replicas_agree().await;
+    cluster.kill_node(away).await;
+    cluster.kill_node(back).await;
+    let image = tempfile::tempdir().unwrap();
+    copy_folder(&cluster.node_folder(back), image.path());
+    let guard = std::fs::read(cluster.guard_file_path(back)).unwrap();
+    cluster.start_node(back).await.unwrap();
+    cluster.store(back).core().raft.runtime_config().elect(false);
+    cluster.wait_for_leader().await;
+    cluster.store(leader).propose("put hold 1").await.unwrap();
+    let committed = cluster.store(leader).core().log.last_log_id();
+    let vote = cluster.store(leader).core().current_vote();
+    cluster.kill_node(leader).await;
+    cluster.kill_node(back).await;
+
+    std::fs::remove_dir_all(cluster.node_folder(back)).unwrap();
+    copy_folder(image.path(), &cluster.node_folder(back));
+    std::fs::write(cluster.guard_file_path(back), guard).unwrap();
+    cluster.start_node(back).await.unwrap();
+    cluster.store(back).core().raft.runtime_config().elect(false);
+    // The leader's last heartbeat arrives, and none of the entries.
+    let heartbeat = AppendEntriesRequest { vote, prev_log_id: committed, entries: vec![], leader_commit: committed };
+    let request_cbor = encoding::to_bytes(&AppendRow::from(&heartbeat)).into();
+    cluster.store(back).handle_append(leader, peer::AppendRequest { request_cbor }).await.unwrap();
+    cluster.store(back).core().raft.runtime_config().elect(true);
+    cluster.start_node(away).await.unwrap();
+    let has_stood_twice = |node| cluster.store(node).metrics().term >= vote.leader_id.term + 3;
+    let leads = |node| cluster.store(node).metrics().role == RaftRole::Leader;
+    let pair = [back, away];
+    wait_until("both have stood", || pair.into_iter().all(has_stood_twice) || pair.into_iter().any(leads)).await;
+    assert!(!pair.into_iter().any(leads), "a leader was elected without the hold");
+
+    cluster.start_node(leader).await.unwrap();
+    cluster.wait_for_leader().await;
+    cluster.wait_and_assert_replicas_agree().await;
+    assert_eq!(read_row_text(cluster.store(back), "hold").as_deref(), Some("1"));
     cluster.kill_all_nodes().await;
 }
 
