@@ -28,18 +28,37 @@ struct Heartbeat {
     since_ms: i64,
     answer: PingResponse,
     digests: VecDeque<(u64, StateDigest)>,
+    goal: Goal,
+}
+
+/// An entry that this node had applied at some time, and that the other had not when it last answered.
+#[derive(Clone, Copy)]
+struct Goal {
+    index: u64,
+    since_ms: i64,
+}
+
+/// This node when an answer came.
+#[derive(Clone, Copy)]
+pub(crate) struct Meanwhile {
+    pub(crate) boottime_ms: i64,
+    pub(crate) applied_index: u64,
 }
 
 impl Heartbeats {
     /// Records a ping response.
-    pub(crate) fn record_ping_response(&self, node: NodeId, boottime_ms: i64, answer: PingResponse) {
+    pub(crate) fn record_ping_response(&self, node: NodeId, own: Meanwhile, answer: PingResponse) {
+        let boottime_ms = own.boottime_ms;
         let digest =
             StateDigest::try_from(answer.state_digest.as_ref()).ok().map(|digest| (answer.digest_index, digest));
         let mut nodes = self.lock();
         let unbroken = nodes.get(&node).filter(|beat| boottime_ms - beat.trusted_at_ms <= REACHABLE_MS);
         let since_ms = unbroken.map_or(boottime_ms, |beat| beat.since_ms);
+        let missed = unbroken.map(|beat| beat.goal).filter(|goal| answer.applied_index < goal.index);
+        let goal = missed.unwrap_or(Goal { index: own.applied_index, since_ms: boottime_ms });
         let digests = nodes.remove(&node).map(|beat| beat.digests).unwrap_or_default();
-        let mut beat = Heartbeat { answered_at_ms: boottime_ms, trusted_at_ms: boottime_ms, since_ms, answer, digests };
+        let mut beat =
+            Heartbeat { answered_at_ms: boottime_ms, trusted_at_ms: boottime_ms, since_ms, answer, digests, goal };
         if let Some(digest) = digest
             && beat.digests.back() != Some(&digest)
         {
@@ -89,6 +108,11 @@ impl Heartbeats {
         })
     }
 
+    /// How long a replica has lacked an entry that this node has applied, as of its last response.
+    pub(crate) fn lag_ms(&self, node: NodeId) -> i64 {
+        self.lock().get(&node).map_or(0, |beat| beat.answered_at_ms - beat.goal.since_ms)
+    }
+
     /// The applied index in a node's last response, however old.
     pub(crate) fn applied_index(&self, node: NodeId) -> Option<u64> {
         self.lock().get(&node).map(|beat| beat.answer.applied_index)
@@ -122,11 +146,30 @@ mod tests {
         PingResponse { digest_index: index, state_digest: vec![1; 32].into(), ..PingResponse::default() }
     }
 
+    const fn at(boottime_ms: i64) -> Meanwhile {
+        Meanwhile { boottime_ms, applied_index: 0 }
+    }
+
+    #[test]
+    fn a_replica_lags_for_as_long_as_it_lacks_an_entry_however_busy_the_cluster_is() {
+        let beats = Heartbeats::default();
+        let lag_after = |boottime_ms, own_index, applied_index| {
+            let own = Meanwhile { boottime_ms, applied_index: own_index };
+            beats.record_ping_response(NodeId(2), own, PingResponse { applied_index, ..PingResponse::default() });
+            beats.lag_ms(NodeId(2))
+        };
+        assert_eq!(lag_after(0, 5000, 0), 0);
+        assert_eq!(lag_after(1000, 10_000, 5000), 0, "it has all that there was a second ago");
+        assert_eq!(lag_after(2000, 10_001, 9999), 1000);
+        assert_eq!(lag_after(5000, 10_001, 9999), 4000);
+        assert_eq!(lag_after(60_000, 10_002, 9999), 0, "a node that returns is given time");
+    }
+
     #[test]
     fn a_node_stays_reachable_between_its_turns_and_only_an_answer_brings_it_back() {
         let beats = Heartbeats::default();
         let node = NodeId(2);
-        beats.record_ping_response(node, 0, PingResponse { unreached_node_ids: vec![3], ..ping_response_at(1) });
+        beats.record_ping_response(node, at(0), PingResponse { unreached_node_ids: vec![3], ..ping_response_at(1) });
         beats.keep_fresh_while_skipped(node, 1000, 9000);
         assert!(beats.is_reachable(node, 10_000) && beats.fresh_answer(node, 10_000).is_some());
         assert_eq!(
@@ -141,8 +184,8 @@ mod tests {
     fn an_answer_is_fresh_for_a_moment_and_its_digest_is_kept() {
         let beats = Heartbeats::default();
         for index in 0..100 {
-            beats.record_ping_response(NodeId(2), 1000, ping_response_at(index));
-            beats.record_ping_response(NodeId(2), 1000, ping_response_at(index));
+            beats.record_ping_response(NodeId(2), at(1000), ping_response_at(index));
+            beats.record_ping_response(NodeId(2), at(1000), ping_response_at(index));
         }
         assert!(beats.fresh_answer(NodeId(2), 1000 + REACHABLE_MS).is_some());
         assert!(beats.fresh_answer(NodeId(2), 1001 + REACHABLE_MS).is_none());

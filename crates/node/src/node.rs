@@ -1,8 +1,11 @@
 //! A catalogue node's parts, as its handlers and jobs see them.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, Ordering},
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
 };
 
 use bytes::Bytes;
@@ -35,6 +38,9 @@ use crate::{
     samples::Samples,
     wards::Wards,
 };
+
+/// A replica keeps up if it applies each entry within this. The clock adds one every five seconds.
+const LAG_MAX: Duration = Duration::from_secs(30);
 
 pub(crate) struct Node(ThreadSafe<NodeParts>);
 
@@ -218,6 +224,13 @@ impl Node {
     pub(crate) fn silent_peers(&self) -> Vec<NodeId> {
         let others = self.directory.other_nodes_not_removed(self.id).into_iter().map(|row| row.id);
         others.filter(|id| !self.beats.is_reachable(*id, self.boottime_ms())).collect()
+    }
+
+    /// How long another node's replica has been behind this one, if it does not keep up.
+    pub(crate) fn excessive_lag_ms(&self, other: &NodeRow) -> Option<i64> {
+        let lag_ms = self.beats.lag_ms(other.id);
+        let is_excessive = Duration::from_millis(lag_ms.unsigned_abs()) > self.timing.scale_duration(LAG_MAX);
+        (is_excessive && other.kind.serves_catalogue()).then_some(lag_ms)
     }
 
     /// Updates this node's agreed time from the voters' recent readings.

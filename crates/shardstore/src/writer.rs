@@ -141,7 +141,8 @@ impl Writer {
     pub(crate) fn run(mut self) {
         let _end = EndOfService(Arc::clone(&self.queue));
         let shared = Arc::clone(&self.shared);
-        while let Some(work) = self.queue.wait_and_take_next_work(self.group_bytes, self.written_at + self.probe_after) {
+        while let Some(work) = self.queue.wait_and_take_next_work(self.group_bytes, self.written_at + self.probe_after)
+        {
             let _running = shared.running.track_operation();
             // This marks a missing disk as failed, and each job below then reports that.
             let _ = self.shared.stop_writes_if_marker_gone();

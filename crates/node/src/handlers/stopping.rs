@@ -72,7 +72,8 @@ pub(super) fn plan_node_stop(
     } else {
         let staying = voters.iter().filter(|voter| !gone.contains(voter));
         let answers: Vec<_> = staying.filter_map(|voter| views.answers.get(voter).cloned()).collect();
-        let unfit = voters_unfit_for_quorum(&answers, node.metastore.metrics().last_applied);
+        let lags = |id| nodes.iter().any(|row| row.id == id && node.excessive_lag_ms(row).is_some());
+        let unfit = voters_unfit_for_quorum(&answers, node.metastore.metrics().last_applied, lags);
         if 2 * (left - unfit.len()) <= voters.len() {
             concerns.extend(unfit.into_iter().map(|node| msg!("voter-cannot-stand-in", node)));
         }
@@ -95,13 +96,14 @@ pub(super) fn plan_node_stop(
 }
 
 /// Voters that answer, but would hold up commits or uploads if a majority needed them.
-fn voters_unfit_for_quorum(answers: &[PingResponse], applied_index: u64) -> Vec<NodeId> {
+fn voters_unfit_for_quorum(answers: &[PingResponse], applied_index: u64, lags: impl Fn(NodeId) -> bool) -> Vec<NodeId> {
     /// Generous, because a ping response is some seconds old.
     const BEHIND_ENTRIES_MAX: u64 = 10_000;
     let is_unfit = |answer: &&PingResponse| {
         (1..limits::METADATA_ROOM_FOR_UPLOADS).contains(&answer.metadata_free_bytes)
             || answer.clock_offset_ms.is_none()
             || applied_index.saturating_sub(answer.applied_index) > BEHIND_ENTRIES_MAX
+            || lags(NodeId(answer.node_id))
     };
     answers.iter().filter(is_unfit).map(|answer| NodeId(answer.node_id)).collect()
 }
@@ -113,7 +115,7 @@ mod tests {
     #[test]
     fn a_voter_that_is_full_or_far_behind_cannot_stand_in_for_another() {
         let room = limits::METADATA_ROOM_FOR_UPLOADS;
-        let answers = [(1, room, 49_000), (2, room - 1, 50_000), (3, room, 1), (4, 0, 50_000)];
+        let answers = [(1, room, 49_000), (2, room - 1, 50_000), (3, room, 1), (4, 0, 50_000), (5, room, 49_999)];
         let answers = answers.map(|(node_id, metadata_free_bytes, applied_index)| PingResponse {
             node_id,
             metadata_free_bytes,
@@ -121,6 +123,6 @@ mod tests {
             clock_offset_ms: Some(0),
             ..Default::default()
         });
-        assert_eq!(voters_unfit_for_quorum(&answers, 50_000), [NodeId(2), NodeId(3)]);
+        assert_eq!(voters_unfit_for_quorum(&answers, 50_000, |node| node == NodeId(5)), [2, 3, 5].map(NodeId));
     }
 }

@@ -15,7 +15,7 @@ use strongroom_types::NodeId;
 use tokio::time::Instant;
 use tonic::Code;
 
-use crate::{disk_states::IN_SERVICE, introduction, node::Node};
+use crate::{disk_states::IN_SERVICE, heartbeats::Meanwhile, introduction, node::Node};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const DEADLINE: Duration = Duration::from_secs(1);
@@ -175,5 +175,6 @@ fn update_peer_health_for_placement(node: &Node, of: &NodeRow, answer: Option<Pi
         let (state, error) = said.map_or(("missing", ""), |said| (said.state.as_str(), said.why.as_str()));
         tracing::warn!(peer_id = %of.id, disk = %disk.id, state, error, "a disk takes no shards and is avoided");
     }
-    node.beats.record_ping_response(of.id, now, answer);
+    let own = Meanwhile { boottime_ms: now, applied_index: *node.metastore.watch_applied_index().borrow() };
+    node.beats.record_ping_response(of.id, own, answer);
 }

@@ -1,5 +1,7 @@
 //! The status tells what the nodes observe: a disk that refuses writes, a voter that falls behind, a node that runs twice.
 
+use std::fs;
+
 use strongroom_testkit::shim::{Call, Rule};
 use strongroom_testkit::{Cluster, Shape, Shim, wait_for};
 
@@ -14,6 +16,20 @@ fn a_disk_over_its_quota_is_a_concern_without_any_upload_and_recovers() {
     wait_for("the concern", || find_concern(&cluster, "DISK_NOT_WRITABLE").is_some_and(|it| it.contains("n2")));
     shim.set_rules(&[]);
     wait_for("its end", || find_concern(&cluster, "DISK_NOT_WRITABLE").is_none());
+}
+
+#[test]
+fn a_voter_that_answers_and_cannot_keep_up_does_not_count() {
+    let (cluster, shim) = start_with_shim();
+    let (leader, others) = cluster.leader_and_others();
+    fs::copy(cluster.write_context_for_nodes(&[&leader]), cluster.file_path("context.toml")).expect("copies");
+    let log = format!("{}/data/meta/raft-log", others[0]);
+    shim.set_rules(&[Rule::Delay { call: Call::Sync, microseconds: 600_000_000, path: &log }]);
+    wait_for("the concern", || find_concern(&cluster, "NODE_BEHIND").is_some_and(|it| it.contains(&others[0])));
+    assert!(find_concern(&cluster, "QUORUM_AT_RISK").is_some());
+    let plan = cluster.run(&["cluster", "ok-to-stop", &others[1]]);
+    assert!(String::from_utf8_lossy(&plan.stdout).contains(&format!("{} is far behind", others[0])), "{plan:?}");
+    cluster.run_dev_verb_on_nodes("kill", &[&others[0]]);
 }
 
 fn start_with_shim() -> (Cluster, Shim) {
