@@ -64,6 +64,7 @@ mod refusals;
 mod renewal;
 mod renewal_keys;
 mod rotation;
+mod runs;
 mod samples;
 mod views;
 mod voter_history;

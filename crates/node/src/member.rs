@@ -35,10 +35,12 @@ use crate::{
     measured::MeasuredShards,
     ready::Ready,
     renewal_keys::Renewing,
+    runs::RunId,
 };
 
 pub(crate) struct Member {
     pub(crate) id: NodeId,
+    pub(crate) run: RunId,
     pub(crate) genesis: Genesis,
     /// The registration that this node sends to the cluster when it starts.
     pub(crate) registration: Option<Registration>,
@@ -112,6 +114,7 @@ impl Member {
         PingResponse {
             disks: self.disk_reports(is_removed),
             node_id: self.id.0,
+            run_id: self.run.0,
             clock_offset_ms: self.clock.offset_ms(),
             wall_unix_ms: Some(self.clock.machine_wall_time().0),
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -209,6 +212,7 @@ pub(crate) async fn check_identity_and_open_disks(config: &Config, kind: NodeKin
         registration_to_send(config, &genesis, registration, local.disk_stats().iter().map(|stat| stat.disk).collect());
     let member = Arc::new(Member {
         id: config.node,
+        run: RunId(u64::from_le_bytes(system.random_bytes())),
         registration: registration.map(|registration| Registration { kind, ..registration }),
         timing: choose_timing(genesis.create.cluster.trial, std::env::var_os(Timing::VARIABLE))?,
         genesis,

@@ -35,6 +35,7 @@ use crate::{
     metadata_space::{MetadataSpace, VotersSpace},
     progress::Progress,
     remote_shards::{RemoteShards, ShardDeadlines},
+    runs::Runs,
     samples::Samples,
     wards::Wards,
 };
@@ -55,6 +56,7 @@ pub(crate) struct NodeParts {
     /// The cluster fingerprint, which people compare.
     pub(crate) fingerprint: String,
     pub(crate) beats: Heartbeats,
+    pub(crate) runs: Runs,
     pub(crate) lines: Lines,
     pub(crate) progress: Progress,
     pub(crate) samples: Samples,
@@ -292,6 +294,7 @@ impl Node {
             metadata_free_bytes: self.room.free_bytes().map_or(0, |free| free.max(1)),
             old_metadata: self.room.list_old_metadata_folders().unwrap_or_default(),
             rollback_seen_by_node_ids: self.wards.wards_seeing_rollback().iter().map(|id| id.0).collect(),
+            second_processes: self.runs.recent_second_processes(self.boottime_ms()),
             moves: self.arrivals.progress_for_ping(),
             moved_bytes_per_second: self.arrivals.bytes_per_second(),
             ..self.base_ping_response(&|disk| self.is_disk_removed(disk))

@@ -14,7 +14,7 @@ use axum::{
 };
 use strongroom_engine::Catalog;
 use strongroom_machine::error::internal_refusal;
-use strongroom_net::listen::{PeerIdentity, TlsConnection};
+use strongroom_net::listen::{PeerIdentity, TlsConnection, caller_identity};
 use strongroom_proto::{
     peer::{
         CheckInRequest, PingRequest, RenewCertificateRequest, meta_service_server::MetaServiceServer,
@@ -35,6 +35,7 @@ use crate::{
     member::Member,
     node::Node,
     refusals::{PeerFault, Refusals},
+    runs::{RunCall, RunId},
     steward::Steward,
 };
 
@@ -47,7 +48,7 @@ const BY_STORAGE_NODES: [&str; 3] = [CheckInRequest::PATH, PingRequest::PATH, Re
 /// The services of a catalogue node.
 pub(crate) fn catalogue_node_router(node: &Arc<Node>, refusals: &Arc<Refusals>) -> Router {
     let meta = meta::Meta { node: Arc::clone(node), refusals: Arc::clone(refusals) };
-    let steward = StewardServiceServer::new(Steward(Arc::clone(node)));
+    let steward = StewardServiceServer::new(Steward { node: Arc::clone(node), refusals: Arc::clone(refusals) });
     Routes::new(MetaServiceServer::new(meta)).add_service(steward).into_axum_router()
 }
 
@@ -171,4 +172,21 @@ fn unknown_caller_status() -> Status {
 
 pub(crate) fn require_calling_node<T>(request: &Request<T>) -> Result<NodeId, Status> {
     request.extensions().get::<CallingNode>().map(|caller| caller.0).ok_or_else(unknown_caller_status)
+}
+
+/// Whether a call comes from a [second process](crate::runs) of its node. That is counted for the ledger.
+pub(crate) fn is_from_second_process<T>(
+    node: &Node,
+    refusals: &Refusals,
+    request: &Request<T>,
+    run: RunId,
+) -> Result<bool, Status> {
+    let source = caller_identity(request.extensions())?.address.ip();
+    let call = RunCall { node: require_calling_node(request)?, run, source };
+    let is_second = node.runs.record_call(call, node.boottime_ms());
+    if is_second {
+        tracing::error!(peer_id = %call.node, %source, "a second process runs as that node, and is told to end");
+        refusals.count_peer_refusal(source, PeerFault::SecondProcess);
+    }
+    Ok(is_second)
 }

@@ -58,6 +58,8 @@ pub(crate) enum PeerFault {
     JoinsAsAnother,
     /// The node asked to join, and two people have not approved it.
     Unapproved,
+    /// Another process answers as the caller's node.
+    SecondProcess,
 }
 
 impl PeerFault {
@@ -66,6 +68,7 @@ impl PeerFault {
             Self::Stranger => "a peer certificate that no node has",
             Self::JoinsAsAnother => "a node that asks to join as another",
             Self::Unapproved => "a node that nobody approved",
+            Self::SecondProcess => "a second process of a node that runs",
         }
     }
 }

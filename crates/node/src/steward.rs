@@ -24,7 +24,8 @@ use strongroom_types::{
 use tonic::{Request, Response, Status};
 
 use crate::{
-    node::Node, peer, proof_turns::ProofTurns, roster::Roster, site::Site, storage::calls::Briefing, wards::Ward,
+    node::Node, peer, proof_turns::ProofTurns, refusals::Refusals, roster::Roster, runs::RunId, site::Site,
+    storage::calls::Briefing, wards::Ward,
 };
 
 pub(crate) use disks::WardDisks;
@@ -47,17 +48,23 @@ impl Ward {
     }
 }
 
-pub(crate) struct Steward(pub(crate) Arc<Node>);
+pub(crate) struct Steward {
+    pub(crate) node: Arc<Node>,
+    pub(crate) refusals: Arc<Refusals>,
+}
 
 #[tonic::async_trait]
 impl StewardService for Steward {
     async fn check_in(&self, request: Request<CheckInRequest>) -> Result<Response<CheckInResponse>, Status> {
-        let answer = answer_check_in(&self.0, peer::require_calling_node(&request)?, request.get_ref()).await;
+        if peer::is_from_second_process(&self.node, &self.refusals, &request, RunId(request.get_ref().run_id))? {
+            return Ok(Response::new(CheckInResponse { caller_is_second_process: true, ..CheckInResponse::default() }));
+        }
+        let answer = answer_check_in(&self.node, peer::require_calling_node(&request)?, request.get_ref()).await;
         answer.map(Response::new).map_err(|refusal| status::from_refusal(&refusal))
     }
 
     async fn commit_for(&self, request: Request<CommitForRequest>) -> Result<Response<CommitForResponse>, Status> {
-        commits::commit_as_leader(&self.0, peer::require_calling_node(&request)?, request.into_inner())
+        commits::commit_as_leader(&self.node, peer::require_calling_node(&request)?, request.into_inner())
             .await
             .map(Response::new)
     }

@@ -9,7 +9,7 @@ use std::{
 use futures::future::join_all;
 use strongroom_custody::keeping::jump::{ClockJumpRow, JUMP_MS_MIN};
 use strongroom_i18n::{lists, units::format_duration};
-use strongroom_proto::peer::{PingRequest, PingResponse};
+use strongroom_proto::peer::{PingRequest, PingResponse, PingSecondProcess};
 use strongroom_topology::NodeRow;
 use strongroom_types::{Message, NodeId, msg};
 
@@ -80,6 +80,18 @@ impl Views {
             )
         };
         cuts.chunk_by(|one, next| one.0 == next.0).map(told).collect()
+    }
+
+    /// One concern for each node that any view has seen twice.
+    pub(crate) fn second_process_concerns(&self) -> Vec<Message> {
+        let mut seen: Vec<_> = self.answers.values().flat_map(|answer| &answer.second_processes).collect();
+        seen.sort_by_key(|second| (second.node_id, second.age_ms));
+        seen.dedup_by_key(|second| second.node_id);
+        let to_concern = |second: &PingSecondProcess| {
+            let length = format_duration(second.age_ms);
+            msg!("health-node-runs-twice", node = NodeId(second.node_id), address = second.address, length)
+        };
+        seen.into_iter().map(to_concern).collect()
     }
 
     /// Concerns about clocks. After most clocks have jumped, a clock that did not may be the right one.

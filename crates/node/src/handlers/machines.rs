@@ -483,6 +483,7 @@ pub(super) fn status_concerns(
     }
     concerns.extend(super::cluster::kinds::status_concerns(node, nodes));
     let views = Views::from_recent_pings(node);
+    concerns.extend(views.second_process_concerns());
     concerns.extend(pending_receipts_concern(node, rows)?);
     concerns.extend(
         views.broken_link_concerns(|id| nodes.iter().any(|row| row.id == id && row.state != NodeState::Removed)),

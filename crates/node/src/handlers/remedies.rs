@@ -34,6 +34,7 @@ fn concern_code_and_remedy_for_id(id: &str) -> Option<(&'static str, Message)> {
             ("NODE_CATCHING_UP", msg!("hint-for-node-catching-up"))
         }
         "health-node-behind" => ("NODE_BEHIND", msg!("hint-for-node-behind")),
+        "health-node-runs-twice" => ("NODE_RUNS_TWICE", msg!("hint-for-node-runs-twice")),
         "leaving-node-still-voter" => ("NODE_STILL_VOTES", msg!("hint-for-node-still-votes")),
         "old-metadata-keeps-keys" | "node-shedding-leftovers" | "node-still-shedding" => {
             ("NODE_KEEPS_KEYS", msg!("hint-for-node-keeps-keys"))

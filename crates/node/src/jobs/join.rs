@@ -51,7 +51,12 @@ pub(crate) fn sign_join_request(node: &Member, registration: &Registration, last
     let cluster = node.genesis.create.cluster.cluster;
     let signed =
         registrations::sign_update(cluster, turn, registration, rules::CURRENT, |word| node.clock_key.sign(word));
-    JoinRequest { node_row_cbor: encode(registration).into(), signed_registration: signed.into(), begins_anew: false }
+    JoinRequest {
+        node_row_cbor: encode(registration).into(),
+        signed_registration: signed.into(),
+        begins_anew: false,
+        run_id: node.run.0,
+    }
 }
 
 /// Attempts to join. The same refusal is logged once.

@@ -15,7 +15,13 @@ use strongroom_types::NodeId;
 use tokio::time::Instant;
 use tonic::Code;
 
-use crate::{disk_states::IN_SERVICE, heartbeats::Meanwhile, introduction, node::Node};
+use crate::{
+    disk_states::IN_SERVICE,
+    heartbeats::Meanwhile,
+    introduction,
+    node::Node,
+    runs::{self, RunId},
+};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 const DEADLINE: Duration = Duration::from_secs(1);
@@ -98,10 +104,15 @@ async fn ping_and_record_health(node: &Node, other: &NodeRow) -> bool {
     let asked_at = Instant::now();
     let asked_at_ms = node.boottime_ms();
     let deadline = DEADLINE + line.tolerated_silence().min(DEADLINE);
-    let (answer, follows) = match tokio::time::timeout(deadline, client.ping(PingRequest::default())).await {
+    let request = PingRequest { run_id: Some(node.run.0), ..PingRequest::default() };
+    let (answer, follows) = match tokio::time::timeout(deadline, client.ping(request)).await {
         Ok(Ok(answer)) => {
             line.record_ping_round_trip(asked_at.elapsed(), answer.get_ref().line_stamp_us);
             let answer = answer.into_inner();
+            if answer.caller_is_second_process {
+                runs::abort_as_second_process(node.id, other.id);
+            }
+            node.runs.record_answer(other.id, RunId(answer.run_id), asked_at_ms);
             node.clock.record_peer_reading(other.id, (answer.wall_unix_ms, answer.clock_offset_ms), asked_at_ms);
             let follows = answer.follows_caller;
             (Some(answer), follows)

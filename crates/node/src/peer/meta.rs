@@ -27,13 +27,14 @@ use strongroom_topology::{self as topology, NodeRow, Registration, read};
 use strongroom_types::{Cite, Message, NodeId, Reason, Refusal, Rule, msg};
 use tonic::{Request, Response, Status, Streaming};
 
-use super::require_calling_node;
+use super::{is_from_second_process, require_calling_node};
 use crate::{
     edge::report_refusal_as_status,
     introduction,
     node::Node,
     refusals::{PeerFault, Refusals},
     roster::Roster,
+    runs::RunId,
 };
 
 pub(super) struct Meta {
@@ -115,6 +116,9 @@ impl MetaService for Meta {
         // Take the applied index first: everything read after it is at least as new.
         let mut answer = self.node.ping_response();
         answer.follows_caller = self.accepts_as_leader(require_calling_node(&request)?);
+        if let Some(run) = request.get_ref().run_id.map(RunId) {
+            answer.caller_is_second_process = is_from_second_process(&self.node, &self.refusals, &request, run)?;
+        }
         crate::jobs::slow_transfers_for_readers(&self.node, &request.get_ref().awaited_node_ids);
         if request.get_ref().probe {
             answer.unreached_node_ids =
@@ -155,9 +159,9 @@ impl MetaService for Meta {
                 msg!("hint-use-own-peer-certificate"),
             )));
         }
-        let JoinRequest { signed_registration: signed, begins_anew, .. } = request.into_inner();
+        let JoinRequest { signed_registration: signed, begins_anew, run_id, .. } = request.into_inner();
         let answer = match self.readmit_set_aside_voter(&registration, begins_anew).await {
-            Ok(()) => self.submit_registration(registration, signed).await,
+            Ok(()) => self.submit_registration(registration, signed, RunId(run_id)).await,
             Err(refusal) => Err(refusal),
         };
         if answer.as_ref().is_err_and(|refusal| refusal.reason == Reason::RoleNotAllowed) {
@@ -271,7 +275,12 @@ impl Meta {
 
     /// Submits a node's registration. A node that two people have not approved gets neither metadata nor shards, and
     /// its claims to have stored shards are not trusted. The leader adds a node to the Raft group when it sees its row.
-    async fn submit_registration(&self, registration: Registration, signed: Bytes) -> Result<JoinResponse, Refusal> {
+    async fn submit_registration(
+        &self,
+        registration: Registration,
+        signed: Bytes,
+        run: RunId,
+    ) -> Result<JoinResponse, Refusal> {
         // Refuse here, before the refusal becomes a record: the node retries every second.
         if let Some(claimed) = registrations::claimed_rules_version(&signed) {
             rules::check_program_has_version(rules::CURRENT, claimed)?;
@@ -294,7 +303,10 @@ impl Meta {
             Some(row) if new_kind.is_none() && row_matches_registration(&row, &registration) => {
                 return Ok(self.join_response());
             }
-            Some(row) if row.peer_key == registration.peer_key => Command::NodeSays(signed.to_vec().into()),
+            Some(row) if row.peer_key == registration.peer_key => {
+                self.refuse_while_other_run_answers(row.id, run)?;
+                Command::NodeSays(signed.to_vec().into())
+            }
             // The topology refuses and records a node that claims another's id. Only registered nodes get that far: an
             // unknown one could fill the ledger this way.
             Some(_) if is_a_node => topology::Command::RegisterNode(registration).into(),
@@ -311,6 +323,17 @@ impl Meta {
         };
         self.node.catalog.submit(Actor::Node(self.node.id), command, None).await?;
         Ok(self.join_response())
+    }
+
+    /// Keeps a clone from taking a running node's address or disks. A node that was restarted or moved asks again, and
+    /// gets through once its earlier process no longer counts as reachable.
+    fn refuse_while_other_run_answers(&self, node: NodeId, run: RunId) -> Result<(), Refusal> {
+        let is_other = self.node.runs.answering(node).is_some_and(|answering| answering != run);
+        if is_other && self.node.beats.is_reachable(node, self.node.boottime_ms()) {
+            let what = msg!("node-answers-elsewhere", node);
+            return Err(Refusal::new(Reason::WrongState, Rule::C3, what, msg!("hint-retry-shortly")));
+        }
+        Ok(())
     }
 
     fn join_response(&self) -> JoinResponse {

@@ -14,6 +14,7 @@ use crate::{
     jobs::{certificates, serving},
     kind, metrics,
     roster::Roster,
+    runs,
 };
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -113,6 +114,7 @@ impl CheckIns<'_> {
             is_written: member.local.has_recent_puts(),
             roster_digest: self.roster_digest.clone(),
             authorities_cbor: self.cached_authorities_cbor(),
+            run_id: member.run.0,
         };
         let asked_at_ms = member.boottime_ms();
         let answer = match member.call_peer(other, request, TIMEOUT).await {
@@ -122,6 +124,9 @@ impl CheckIns<'_> {
                 return false;
             }
         };
+        if answer.caller_is_second_process {
+            runs::abort_as_second_process(member.id, other.id);
+        }
         member.clock.record_peer_reading(other.id, (Some(answer.wall_unix_ms), None), asked_at_ms);
         if let Err(error) = self.apply_briefing(&answer).await {
             tracing::error!(peer_id = %other.id, error = format!("{error:#}"), "a check-in's answer was not followed");

@@ -1,6 +1,7 @@
 //! The status tells what the nodes observe: a disk that refuses writes, a voter that falls behind, a node that runs twice.
 
 use std::fs;
+use std::process::Command;
 
 use strongroom_testkit::shim::{Call, Rule};
 use strongroom_testkit::{Cluster, Shape, Shim, wait_for};
@@ -30,6 +31,40 @@ fn a_voter_that_answers_and_cannot_keep_up_does_not_count() {
     let plan = cluster.run(&["cluster", "ok-to-stop", &others[1]]);
     assert!(String::from_utf8_lossy(&plan.stdout).contains(&format!("{} is far behind", others[0])), "{plan:?}");
     cluster.run_dev_verb_on_nodes("kill", &[&others[0]]);
+}
+
+#[test]
+fn a_clone_of_a_running_node_ends_and_is_reported_whatever_its_kind() {
+    let cluster = Cluster::start_new(BINARY, Shape { storage_nodes: 1, ..Shape::four_nodes() });
+    for node in ["n2", "n4"] {
+        let clone = cluster.scratch_path(node);
+        cluster.run_dev_verb_on_nodes("stop", &[node]);
+        let copied = Command::new("cp").arg("-a").arg(cluster.file_path("nodes").join(node)).arg(&clone).status();
+        assert!(copied.expect("runs").success());
+        cluster.run_dev_verb_on_nodes("start", &[node]);
+        let addresses = || {
+            cluster.status()["nodes"]
+                .as_array()
+                .expect("nodes")
+                .iter()
+                .map(|it| it["address"].clone())
+                .collect::<Vec<_>>()
+        };
+        let before = addresses();
+
+        let config = clone.join("node.toml");
+        let moved = fs::read_to_string(&config).expect("reads").replace("\"127.0.0.1:", "\"127.0.0.9:");
+        let peer = moved.lines().find_map(|line| line.strip_prefix("peer = ")).expect("an address");
+        fs::write(&config, format!("{moved}\n[peer-addresses]\n{node} = {peer}\n")).expect("writes");
+        let ended = Command::new("timeout").args(["120", BINARY, "node", "run", "--config"]).arg(&config).output();
+        let said = String::from_utf8(ended.expect("runs").stderr).expect("text");
+        assert!(said.contains(&format!("another process answers as {node}")), "{said}");
+
+        wait_for("the concern", || cluster.status()["concerns"].to_string().contains(&format!("ran as node {node}")));
+        assert!(find_concern(&cluster, "NODE_RUNS_TWICE").is_some());
+        wait_for("the original", || find_concern(&cluster, "NODE_DOWN").is_none());
+        assert_eq!(addresses(), before);
+    }
 }
 
 fn start_with_shim() -> (Cluster, Shim) {
