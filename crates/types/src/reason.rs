@@ -189,7 +189,7 @@ pub struct Refusal {
     pub record_seq: u64,
 }
 
-/// A refusal in a command, in a row, and between nodes. A node of rules version 1 reads the sentences and skips the rest.
+/// A refusal in a command, in a row, and between nodes.
 #[derive(minicbor::Encode, minicbor::Decode)]
 struct StoredRefusal {
     #[n(0)]

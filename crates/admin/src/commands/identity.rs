@@ -129,7 +129,7 @@ fn key_file_path(globals: &Globals) -> Result<PathBuf, Failure> {
     Ok(globals.load_context()?.identity(globals.identity.as_deref())?.1.key.clone())
 }
 
-/// None for an empty answer, and for a script that names none: those of earlier releases go on working.
+/// None for an empty answer, and for a script that names none.
 fn choose_new_passphrase(output: Output) -> Result<Option<Zeroizing<String>>, Failure> {
     let is_person = std::io::stdin().is_terminal() && std::io::stdout().is_terminal() && output.format == Format::Text;
     let chosen = match personal::read_passphrase_from_env_file()? {

@@ -1,5 +1,5 @@
-//! The wording of rules version 1, whose records hold English sentences. Nothing here may change: a replica that words
-//! one refusal differently gets another ledger than the others.
+//! The wording of rules version 1, whose records hold English sentences. Nothing here may change, because some
+//! stored texts are still worded by it, and are compared with those that earlier releases stored.
 //!
 //! A line of `version_1.txt` is an id and a sentence between double quotes. `{name}` is an argument; a `*` behind the
 //! name says that it can be a term or a phrase, and a `?` that it is quoted.

@@ -5,8 +5,7 @@
 //!          machines/   the order, encrypted metadata, and sealed admissions       each admission opens on one machine
 //!  --safe              the new CAs' keys and the genesis file                     never travels
 //! ```
-//! No key of a CA touches the medium that travels, even as a draft. Without `--safe`, everything is in one folder, as
-//! scripts for earlier releases expect.
+//! No key of a CA touches the medium that travels, even as a draft. Without `--safe`, everything is in one folder.
 
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
