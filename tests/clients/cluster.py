@@ -36,10 +36,11 @@ class Cluster(Trial):
         (self.work / "rules.new").replace(self.work / "rules")
 
     def context_with(self, ports):
-        """A context file that leads through these ports."""
+        """A context file that leads through these ports and no others."""
         path, endpoints = self.folder / f"context-{ports[0]}.toml", [f"127.0.0.1:{port}" for port in ports]
         kept = [line for line in self.context.read_text().splitlines() if not line.startswith("endpoints")]
-        path.write_text("\n".join([f"endpoints = {json.dumps(endpoints, indent=2)}  # For one test.", *kept]))
+        own = [f"endpoints = {json.dumps(endpoints, indent=2)}  # For one test.", "only-endpoints = true"]
+        path.write_text("\n".join([*own, *kept]))
         return path
 
     def send(self, who, verb, path, body, headers):

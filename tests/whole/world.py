@@ -259,6 +259,7 @@ class Station:
         context = (world.folder / f"c/{self.identity}.toml").read_text()
         if not is_online:
             context = re.sub(r"endpoints = .*", f'endpoints = ["127.0.0.1:{world.nowhere.getsockname()[1]}"]', context)
+            context = f"only-endpoints = true\n{context}"
         (world.folder / f"c/{self.name}.toml").write_text(context)
         (self.folder / "state/wall").unlink(missing_ok=True)
         line = f"--context c/{self.name}.toml --as {self.identity} station run --config {self.name}/station.toml"

@@ -100,6 +100,7 @@ impl ClusterAccess {
             ca: AUTHORITY.into(),
             policy: Some(POLICY.into()),
             default_identity: first.map(str::to_owned),
+            only_endpoints: false,
             server_name: None,
             identities: first.map(context_identity_entry).into_iter().collect(),
         };

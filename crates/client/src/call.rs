@@ -6,14 +6,14 @@ mod handshake;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use strongroom_net::channel::{Channels, split_host_and_port};
+use strongroom_net::channel::Channels;
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
 use strongroom_proto::cluster::{ShowStatusRequest, ShowStatusResponse};
@@ -32,9 +32,9 @@ use crate::broken;
 use crate::context::Context;
 use crate::ended_sessions::EndedSessions;
 use crate::error::ClientError;
-use crate::gateways::Gateways;
 use crate::idempotency::new_idempotency_key;
 use crate::login_token::LoginToken;
+use crate::nodes::Nodes;
 use crate::signed_call::SignedCall;
 pub(crate) use attempts::{Attempts, PAUSE_LONGEST};
 use attempts::{PUT_OFF_HOLDS, Verdict};
@@ -55,26 +55,14 @@ pub struct ClientSettings {
     pub changed: Arc<AtomicBool>,
     /// Set where a call that changes something has succeeded.
     pub has_succeeded: Arc<AtomicBool>,
-    /// Where nodes are noted that the cluster names; they are asked, too, once the others do not answer. Without it, the context's nodes are
-    /// the only ones.
-    pub nodes: Option<Arc<Mutex<LearnedAddresses>>>,
     /// Is shown what is about to be signed, and may refuse it.
     pub confirm: Option<ConfirmSigning>,
     /// Shows a warning about the context. Without it, the warning is logged.
     pub warn: Option<Arc<dyn Fn(Message) + Send + Sync>>,
     /// Tells a person who waits that no node answers.
     pub tell_of_wait: Option<Arc<dyn Fn(Message) + Send + Sync>>,
-    /// Where commands leave word for each other of nodes that do not answer.
+    /// Where the cluster's nodes are remembered for the next command or start.
     pub state_folder: Option<PathBuf>,
-}
-
-/// The node addresses that a client has learned.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct LearnedAddresses {
-    /// The endpoint that answered last.
-    pub answered: Option<String>,
-    /// Those that it named.
-    pub named: Vec<String>,
 }
 
 /// Shows somebody the text that they sign, and takes their word for it.
@@ -90,7 +78,6 @@ impl Default for ClientSettings {
             met_trial: Arc::default(),
             changed: Arc::default(),
             has_succeeded: Arc::default(),
-            nodes: None,
             confirm: None,
             warn: None,
             tell_of_wait: None,
@@ -100,7 +87,7 @@ impl Default for ClientSettings {
 }
 
 impl ClientSettings {
-    /// For a command, which shares with the commands before and after it which nodes do not answer.
+    /// For a command, which shares what it knows of the nodes with the commands before and after it.
     #[must_use]
     pub fn for_command() -> Self {
         let named = std::env::var_os("STRONGROOM_STATE").map(PathBuf::from);
@@ -130,21 +117,27 @@ pub struct Client {
     login: Option<LoginToken>,
     /// The address of that person's browser.
     source: Option<IpAddr>,
-    /// Index of the one endpoint to ask, where it matters which node answers.
-    only: Option<usize>,
+    route: Route,
     /// Whether nodes of earlier releases get calls too.
     takes_any_release: bool,
     gaps: AnswerGaps,
-    /// Index of the endpoint that answered last. Clones share it, and an upload has its own.
-    preferred: Arc<AtomicUsize>,
+}
+
+/// Where a client's calls go.
+#[derive(Clone)]
+enum Route {
+    /// To the node that all clones use.
+    Shared,
+    /// To the node that one upload stays with until it fails.
+    Own(Arc<Mutex<String>>),
+    /// To this node alone, where it matters which node answers.
+    Only(String),
 }
 
 struct Inner {
     cluster: ClusterId,
-    /// Those of the context, then those that the cluster named. It only grows.
-    endpoints: RwLock<Vec<String>>,
     server_name: Option<String>,
-    gateways: Mutex<Gateways>,
+    nodes: Mutex<Nodes>,
     /// The addresses at which a node has named this release or a later one.
     current_nodes: Mutex<BTreeSet<String>>,
     ended_sessions: EndedSessions,
@@ -171,15 +164,12 @@ impl Client {
         let certificate = CertificateFiles::open(&files.certificate, &files.key)?;
         let authority = TrustedAuthority::from_file(&context.authority)?;
         let tls = tls::client_config(Arc::clone(&certificate), &authority, settings.time.clone())?;
-        let file = settings.state_folder.as_ref().map(|folder| folder.join(format!("silent/{}.json", context.cluster)));
-        let gateways = Gateways::new(context.endpoints.len(), context.district.as_deref(), file);
+        let nodes = Nodes::new(context, settings.state_folder.as_deref(), settings.time.now());
         let client = Self {
-            preferred: Arc::new(gateways.first_responsive_index(&context.endpoints, 0, settings.time.now()).into()),
             inner: Arc::new(Inner {
                 cluster: context.cluster,
-                endpoints: RwLock::new(context.endpoints.clone()),
                 server_name: context.server_name.clone(),
-                gateways: Mutex::new(gateways),
+                nodes: Mutex::new(nodes),
                 current_nodes: Mutex::default(),
                 ended_sessions: EndedSessions::default(),
                 channels: Channels::new(Arc::clone(&tls), settings.tuning.with_room_for_unread_streams()),
@@ -190,12 +180,12 @@ impl Client {
             patience_max: Duration::MAX,
             login: None,
             source: None,
-            only: None,
+            route: Route::Shared,
             takes_any_release: false,
             gaps: AnswerGaps::default(),
         };
-        for index in 0..context.endpoints.len() {
-            client.endpoint_at(index)?;
+        for address in &context.endpoints {
+            client.channel(&client.inner.channels, address)?;
         }
         Ok(client)
     }
@@ -248,20 +238,14 @@ impl Client {
     /// For each known node a client that asks no other, and tries for `patience`. The node that answered last is first.
     #[must_use]
     pub fn per_node_clients(&self, patience: Duration) -> Vec<Self> {
-        let first = self.preferred.load(Ordering::Relaxed);
-        let count = self.endpoint_count();
-        (0..count).map(|at| Self { only: Some((first + at) % count), patience_max: patience, ..self.clone() }).collect()
+        let addresses = self.lock_nodes().present_addresses(self.now());
+        addresses.iter().map(|address| self.pinned_to_node(address, patience)).collect()
     }
 
     /// A client that asks only the node at this address, and tries for at most `patience`.
     #[must_use]
     pub fn pinned_to_node(&self, address: &str, patience: Duration) -> Self {
-        let mut endpoints = self.inner.endpoints.write().unwrap_or_else(PoisonError::into_inner);
-        let index = endpoints.iter().position(|known| known == address).unwrap_or_else(|| {
-            endpoints.push(address.to_owned());
-            endpoints.len() - 1
-        });
-        Self { only: Some(index), patience_max: patience, ..self.clone() }
+        Self { route: Route::Only(address.to_owned()), patience_max: patience, ..self.clone() }
     }
 
     /// This client, noting in `gaps` what its answers may lack during an upgrade.
@@ -278,26 +262,35 @@ impl Client {
     /// The address of the node that is asked next.
     #[must_use]
     pub fn next_node_address(&self) -> String {
-        self.current_endpoint().map(|endpoint| endpoint.address).unwrap_or_default()
+        match &self.route {
+            Route::Shared => self.lock_nodes().current().to_owned(),
+            Route::Own(address) => address.lock().unwrap_or_else(PoisonError::into_inner).clone(),
+            Route::Only(address) => address.clone(),
+        }
     }
 
     /// This client for one upload, which stays with the node whose turn it is.
     pub(crate) async fn for_upload(&self) -> Self {
-        if self.lock_gateways().needs_gateway_list() {
+        if matches!(self.route, Route::Only(_)) {
+            return self.clone();
+        }
+        if self.lock_nodes().needs_answer_before_upload() {
             // Every answer names the nodes. Without one, the upload goes where other calls go.
             let _ = Self { patience_max: Duration::ZERO, ..self.clone() }.fetch_node_release().await;
         }
-        let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
-        let next = self.lock_gateways().pick_upload_endpoint(&endpoints, self.now());
-        next.map_or_else(|| self.clone(), |index| Self { preferred: Arc::new(index.into()), ..self.clone() })
+        let next = self.lock_nodes().pick_upload_address(self.now());
+        next.map_or_else(
+            || self.clone(),
+            |address| Self { route: Route::Own(Arc::new(address.into())), ..self.clone() },
+        )
     }
 
     fn lock_current_nodes(&self) -> MutexGuard<'_, BTreeSet<String>> {
         self.inner.current_nodes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn lock_gateways(&self) -> MutexGuard<'_, Gateways> {
-        self.inner.gateways.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock_nodes(&self) -> MutexGuard<'_, Nodes> {
+        self.inner.nodes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// A message as it is sent: with the login where there is one.
@@ -316,27 +309,32 @@ impl Client {
 
     /// The node to ask now.
     pub(crate) fn current_endpoint(&self) -> Result<Endpoint, ClientError> {
-        self.endpoint_at(self.only.unwrap_or_else(|| self.preferred.load(Ordering::Relaxed)))
+        let address = self.next_node_address();
+        let channel = self.channel(&self.inner.channels, &address)?;
+        Ok(Endpoint { address, channel })
     }
 
-    /// Turns to the next node, unless somebody has already turned away from this one.
-    pub(crate) fn advance_past_endpoint(&self, endpoint: &Endpoint) {
-        let next = (endpoint.index + 1) % self.endpoint_count();
-        let preferred = &self.preferred;
-        // Where it fails, another call has moved on already.
-        let _ = preferred.compare_exchange(endpoint.index, next, Ordering::Relaxed, Ordering::Relaxed);
+    /// Turns to the next node, unless another call has already turned away from this one.
+    fn advance_past_endpoint(&self, endpoint: &Endpoint, attempts: &mut Attempts) {
+        let next = self.lock_nodes().next_address(&endpoint.address, &mut attempts.tried, self.now());
+        if self.next_node_address() == endpoint.address {
+            self.turn_to(&next);
+        }
     }
 
-    /// Turns back to a node that has something for the next call.
-    pub(crate) fn prefer_endpoint(&self, endpoint: &Endpoint) {
-        self.preferred.store(endpoint.index, Ordering::Relaxed);
-    }
-
-    /// Asks the node at this address first, where it is known.
+    /// Asks the node at this address next, if it is one of the cluster's.
     pub(crate) fn prefer_node(&self, address: &str) {
-        let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
-        if let Some(index) = endpoints.iter().position(|known| known == address) {
-            self.preferred.store(index, Ordering::Relaxed);
+        let present = self.lock_nodes().present_addresses(self.now());
+        if present.iter().any(|known| known == address) {
+            self.turn_to(address);
+        }
+    }
+
+    fn turn_to(&self, address: &str) {
+        match &self.route {
+            Route::Shared => self.lock_nodes().turn_to(address),
+            Route::Own(own) => address.clone_into(&mut own.lock().unwrap_or_else(PoisonError::into_inner)),
+            Route::Only(_) => {}
         }
     }
 
@@ -345,25 +343,17 @@ impl Client {
         self.inner.settings.time.now()
     }
 
-    fn endpoint_at(&self, index: usize) -> Result<Endpoint, ClientError> {
-        let address = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner)[index].clone();
-        let channel = self.channel(&self.inner.channels, &address)?;
-        Ok(Endpoint { index, address, channel })
-    }
-
-    fn endpoint_count(&self) -> usize {
-        self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner).len()
-    }
-
     /// The connection for the streams of uploads to a node.
     pub(crate) fn upload_channel(&self, endpoint: &Endpoint) -> Result<Channel, ClientError> {
         self.channel(&self.inner.upload_channels, &endpoint.address)
     }
 
     fn channel(&self, channels: &Channels, address: &str) -> Result<Channel, ClientError> {
+        // A node's certificate carries the host by which the cluster names it.
+        let is_configured = self.lock_nodes().is_configured(address);
         Ok(match &self.inner.server_name {
-            Some(name) => channels.channel_with_server_name(address, name)?,
-            None => channels.channel_to_address(address)?,
+            Some(name) if is_configured => channels.channel_with_server_name(address, name)?,
+            Some(_) | None => channels.channel_to_address(address)?,
         })
     }
 
@@ -480,7 +470,8 @@ impl Client {
 
     async fn send_with_retries<A>(&self, sending: Duration, send: &Sending<'_, A>) -> Result<A, ClientError> {
         let patience = (self.inner.settings.patience + sending).min(self.patience_max);
-        let mut attempts = Attempts::new(patience, self.endpoint_count());
+        let node_count = self.lock_nodes().ranked_addresses(self.now()).len();
+        let mut attempts = Attempts::new(patience, node_count);
         let longest = self.inner.settings.call_deadline + sending;
         let mut said: Option<(String, Status)> = None;
         loop {
@@ -490,10 +481,7 @@ impl Client {
             let status = match tokio::time::timeout(deadline, send(endpoint.clone())).await {
                 Ok(Ok(response)) => {
                     self.learn_from_headers(response.metadata());
-                    self.lock_gateways().mark_responsive(&endpoint.address);
-                    if let Some(met) = &self.inner.settings.nodes {
-                        met.lock().unwrap_or_else(PoisonError::into_inner).answered = Some(endpoint.address.clone());
-                    }
+                    self.learn_nodes_from_answer(&endpoint, response.metadata());
                     return Ok(response.into_inner());
                 }
                 Ok(Err(status)) => {
@@ -516,39 +504,16 @@ impl Client {
         if headers.contains_key(TRIAL_HEADER) {
             self.inner.settings.met_trial.store(true, Ordering::Relaxed);
         }
-        if let Some(told) = headers.get(GATEWAYS_HEADER).and_then(|told| told.to_str().ok()) {
-            let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
-            let mut gateways = self.lock_gateways();
-            let is_first = gateways.needs_gateway_list();
-            match (gateways.update_gateway_list(told), &self.inner.settings.warn) {
-                (Some(warning), Some(warn)) => warn(warning),
-                (Some(warning), None) => tracing::warn!("{}", warning.render_english()),
-                (None, _) => {}
-            }
-            // Through another district's node, footage would cross the lines once more. Later turns have their reasons.
-            let current = self.preferred.load(Ordering::Relaxed);
-            if is_first && let Some(nearer) = gateways.find_nearer_endpoint(current, &endpoints, self.now()) {
-                self.preferred.store(nearer, Ordering::Relaxed);
-            }
-        }
-        let told = headers.get(NODES_HEADER).and_then(|told| told.to_str().ok());
-        if let (Some(met), Some(told)) = (&self.inner.settings.nodes, told.filter(|told| !told.is_empty())) {
-            self.learn_node_addresses(met, told);
-        }
     }
 
-    /// Takes in nodes that the cluster names. Invalid addresses are skipped.
-    fn learn_node_addresses(&self, met: &Mutex<LearnedAddresses>, told: &str) {
-        let told = told.split(',').take(limits::NODES_TOLD_MAX).filter(|address| split_host_and_port(address).is_ok());
-        let told: Vec<_> = told.map(str::to_owned).collect();
-        let mut met = met.lock().unwrap_or_else(PoisonError::into_inner);
-        if met.named == told {
-            return;
+    fn learn_nodes_from_answer(&self, endpoint: &Endpoint, headers: &MetadataMap) {
+        let lists = header_text(headers, NODES_HEADER).zip(header_text(headers, GATEWAYS_HEADER));
+        let warning = self.lock_nodes().note_answer(&endpoint.address, lists, self.now());
+        match (warning, &self.inner.settings.warn) {
+            (Some(warning), Some(warn)) => warn(warning),
+            (Some(warning), None) => tracing::warn!("{}", warning.render_english()),
+            (None, _) => {}
         }
-        let mut known = self.inner.endpoints.write().unwrap_or_else(PoisonError::into_inner);
-        let new: Vec<_> = told.iter().filter(|address| !known.contains(address)).cloned().collect();
-        known.extend(new);
-        met.named = told;
     }
 
     /// Waits as long as makes sense before the next attempt, at the next node. Fails if a retry is useless or patience
@@ -561,8 +526,14 @@ impl Client {
     ) -> Result<(), ClientError> {
         let verdict = Verdict::from_status(status);
         tracing::debug!(endpoint = %endpoint.address, code = ?status.code(), error = status.message(), "call failed");
+        if let Some(serving) = header_text(status.metadata(), NODES_HEADER) {
+            self.lock_nodes().note_refusal(serving);
+        }
+        let is_configured = self.lock_nodes().is_configured(&endpoint.address);
         match verdict {
             Verdict::Final => return Err(ClientError::Refused(status::to_refusal(status))),
+            // A learned address may be another machine's by now, and must not end a wait for the cluster.
+            Verdict::NotTrusted(_) if !is_configured => self.lock_nodes().note_silence(&endpoint.address, self.now()),
             // A node with a bad certificate does not stop the call: the others are tried first. If its turn comes
             // again, its certificate is the error to report.
             Verdict::NotTrusted(detail) if !attempts.distrusted.insert(endpoint.address.clone()) => {
@@ -578,12 +549,12 @@ impl Client {
             }
             Verdict::Elsewhere => {
                 self.lock_current_nodes().remove(&endpoint.address);
-                self.lock_gateways().mark_silent(&endpoint.address, self.now());
+                self.lock_nodes().note_silence(&endpoint.address, self.now());
             }
             Verdict::Later => attempts.put_off = Some((Instant::now(), status.clone())),
             Verdict::NotTrusted(_) => {}
         }
-        self.advance_past_endpoint(endpoint);
+        self.advance_past_endpoint(endpoint, attempts);
         if let Some(tell) = &self.inner.settings.tell_of_wait
             && verdict == Verdict::Elsewhere
             && attempts.take_long_wait_notice()
@@ -633,7 +604,7 @@ impl std::fmt::Debug for Client {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Client")
             .field("cluster", &self.inner.cluster)
-            .field("endpoints", &self.inner.endpoints)
+            .field("next_node", &self.next_node_address())
             .finish_non_exhaustive()
     }
 }
@@ -650,9 +621,12 @@ pub struct FirstRows<T> {
 /// A node to call.
 #[derive(Clone)]
 pub(crate) struct Endpoint {
-    index: usize,
     pub(crate) address: String,
     pub(crate) channel: Channel,
+}
+
+fn header_text<'a>(headers: &'a MetadataMap, name: &str) -> Option<&'a str> {
+    headers.get(name)?.to_str().ok()
 }
 
 /// The idempotency key of a request that changes something; it is drawn where there is none.

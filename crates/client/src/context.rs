@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use strongroom_i18n::text_file;
-use strongroom_types::{ClusterId, Message, ToMessage, argument, limits, msg};
+use strongroom_types::{ClusterId, Message, ToMessage, msg};
 
 #[derive(Debug, thiserror::Error, ToMessage)]
 pub enum ContextError {
@@ -53,8 +53,11 @@ pub enum ContextError {
 pub struct ContextFile {
     /// The cluster's id, 32 hexadecimal digits.
     pub cluster: String,
-    /// Client ports of nodes, `HOST:PORT`; tried in this order.
+    /// Client ports of nodes, `HOST:PORT`; tried in this order. The cluster's other nodes are learned through them.
     pub endpoints: Vec<String>,
+    /// Whether no other address is ever called.
+    #[serde(default, skip_serializing_if = "strongroom_types::is_default")]
+    pub only_endpoints: bool,
     /// The client authority's certificate: what a node must show.
     pub ca: PathBuf,
     /// The `.tlog-policy` by which receipts are judged, got from somewhere else than the cluster.
@@ -84,23 +87,6 @@ pub struct IdentityFiles {
     pub key: PathBuf,
 }
 
-/// Endpoints that a context file has at most on the word of nodes.
-const ENDPOINTS_MAX: usize = 2 * limits::NODES_TOLD_MAX;
-
-/// The endpoint that answered, then those that were known, then as many new ones as there is room for.
-fn merge_endpoints(known: &[String], answered: Option<&str>, named: &[String]) -> Vec<String> {
-    let mut endpoints: Vec<String> = Vec::new();
-    for endpoint in answered.into_iter().chain(known.iter().map(String::as_str)) {
-        if !endpoints.iter().any(|other| other == endpoint) {
-            endpoints.push(endpoint.to_owned());
-        }
-    }
-    let new: Vec<_> = named.iter().filter(|endpoint| !endpoints.contains(endpoint)).cloned().collect();
-    let room = ENDPOINTS_MAX.saturating_sub(endpoints.len());
-    endpoints.extend(new.into_iter().take(room));
-    endpoints
-}
-
 /// The folder beside a context file whose certificates are identities.
 const IDENTITIES: &str = "identities";
 
@@ -110,6 +96,8 @@ pub struct Context {
     pub cluster: ClusterId,
     /// Client ports of nodes; at least one.
     pub endpoints: Vec<String>,
+    /// Whether no other address is ever called.
+    pub only_endpoints: bool,
     /// The client authority's certificate.
     pub authority: PathBuf,
     /// The policy file, where there is one.
@@ -157,23 +145,6 @@ impl Context {
             .map_err(|source| ContextError::Write { path: path.to_owned(), source })
     }
 
-    /// Writes into a context file where further nodes are. Those that it has stay in it: one node that names few others, or wrong ones,
-    /// must not be able to cut somebody off from the cluster. A file that has them all already is not touched.
-    pub fn add_endpoints(path: &Path, answered: Option<&str>, named: &[String]) -> Result<(), ContextError> {
-        let text = text_file::read_normalised_toml_text(path)
-            .map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
-        let mut file: ContextFile = toml::from_str(&text)
-            .map_err(|error| ContextError::Malformed { path: path.to_owned(), detail: argument!(error) })?;
-        let endpoints = merge_endpoints(&file.endpoints, answered, named);
-        if file.endpoints == endpoints {
-            return Ok(());
-        }
-        file.endpoints = endpoints;
-        let text = toml::to_string(&file).expect("what was read has a TOML form");
-        strongroom_files::file::replace_atomically(path, text.as_bytes())
-            .map_err(|source| ContextError::Write { path: path.to_owned(), source })
-    }
-
     /// A context from the text of the file at `path`.
     pub fn parse(text: &str, path: &Path) -> Result<Self, ContextError> {
         let malformed = |detail: Message| ContextError::Malformed { path: path.to_owned(), detail };
@@ -200,6 +171,7 @@ impl Context {
                 .parse()
                 .map_err(|error: strongroom_types::id::IdError| msg!("field-invalid", field = "cluster", error))?,
             endpoints: file.endpoints,
+            only_endpoints: file.only_endpoints,
             authority: folder.join(file.ca),
             policy: file.policy.map(|policy| folder.join(policy)),
             server_name: file.server_name,
@@ -284,21 +256,6 @@ key = "/run/station.key"
         Context::add_identity(&path, "王芳", files.clone()).expect("adds");
         assert_eq!(Context::load(&path).expect("good").identity(Some("王芳")).expect("added"), ("王芳", &files));
         assert_eq!(names(&path), ["legal", "station", "张三", "王芳"]);
-        Context::add_endpoints(&path, None, &["n1.example.org:7443".to_owned()]).expect("writes");
-        let known = ["127.0.0.1:7443", "node.example:7443", "n1.example.org:7443"];
-        assert_eq!(Context::load(&path).expect("good").endpoints, known);
-        assert_eq!(names(&path), ["legal", "station", "张三", "王芳"], "the rest stays");
-    }
-
-    #[test]
-    fn a_node_that_names_few_others_or_wrong_ones_cuts_nobody_off() {
-        let list = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
-        let known = list(&["a:1", "b:1", "c:1"]);
-        assert_eq!(merge_endpoints(&known, None, &list(&["b:1"])), known);
-        assert_eq!(merge_endpoints(&known, Some("c:1"), &list(&["d:1", "a:1"])), list(&["c:1", "a:1", "b:1", "d:1"]));
-        let many: Vec<_> = (0..1000).map(|number| format!("x:{number}")).collect();
-        let flooded = merge_endpoints(&known, None, &many);
-        assert!(flooded.len() == ENDPOINTS_MAX && flooded.starts_with(&known));
     }
 
     #[test]

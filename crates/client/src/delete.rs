@@ -1,13 +1,13 @@
 //! Asks a node to delete an item, which no node offers, so that people can see the refusal.
 
-use strongroom_net::channel::Channels;
-use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
-use strongroom_net::tuning::NetTuning;
+use std::time::Duration;
+
 use strongroom_proto::catalog::{ShowItemRequest, ShowItemResponse};
 use strongroom_proto::status;
-use strongroom_types::{ItemId, Message, Reason, Refusal, argument, msg, with_causes};
+use strongroom_types::{ItemId, Message, Reason, Refusal, msg, with_causes};
 
-use crate::{Context, Failure};
+use crate::call::Endpoint;
+use crate::{Client, ClientSettings, Context, Failure};
 
 /// A call that no node offers. It is made all the same, so that its refusal can be seen.
 const DELETE_ITEM: &str = "/strongroom.catalog.v1.CatalogService/DeleteItem";
@@ -18,19 +18,10 @@ pub async fn request_delete_for_refusal(
     identity: Option<&str>,
     item: ItemId,
 ) -> Result<Failure, Failure> {
-    let (_, files) = context.identity(identity)?;
-    let unusable = |error: tls::TlsError| Failure::usage(with_causes!(error));
-    let certificate = CertificateFiles::open(&files.certificate, &files.key).map_err(unusable)?;
-    let authority = TrustedAuthority::from_file(&context.authority).map_err(unusable)?;
-    let config = tls::client_config(certificate, &authority, TlsTime::system()).map_err(unusable)?;
-    let channels = Channels::new(config, NetTuning::LAN);
+    let client = Client::connect_with(context, identity, ClientSettings::for_command())?;
     let mut last = Failure::failed(msg!("delete-no-node-asked"));
-    for endpoint in &context.endpoints {
-        let channel = match &context.server_name {
-            Some(name) => channels.channel_with_server_name(endpoint, name),
-            None => channels.channel_to_address(endpoint),
-        }
-        .map_err(|error| Failure::usage(argument!(error)))?;
+    for node in client.per_node_clients(Duration::ZERO) {
+        let Endpoint { address: endpoint, channel } = node.current_endpoint()?;
         let mut grpc = tonic::client::Grpc::new(channel);
         if let Err(error) = grpc.ready().await {
             last =

@@ -3,6 +3,7 @@
 //! It promises:
 //! - A call is tried at every node in turn until it is answered or patience ends; its idempotency key stays the same, so
 //!   that trying again never does a thing twice.
+//! - It learns the cluster's nodes from their answers, and asks those of its district first.
 //! - A node of an earlier release gets no call, unless the client is made by [`Client::at_any_release`].
 //! - [`Client::ingest_file`] ends only with a receipt that was verified against the very bytes that were read. It
 //!   resumes after a broken connection, a dead node or its own death, and never sends again what is committed.
@@ -22,11 +23,11 @@ mod described;
 mod disposal;
 mod effect;
 mod ended_sessions;
-mod gateways;
 mod idempotency;
 mod inspection;
 mod login;
 mod login_token;
+mod nodes;
 mod signed_call;
 mod twin_request;
 
@@ -41,7 +42,7 @@ pub mod ingest;
 #[cfg(test)]
 mod testing;
 
-pub use call::{Client, ClientSettings, ConfirmSigning, FirstRows, LearnedAddresses};
+pub use call::{Client, ClientSettings, ConfirmSigning, FirstRows};
 pub use context::{Context, ContextError, ContextFile, IdentityFiles};
 pub use copy_out::{CopiedItem, CopyOutError, CopyOutProgress, CopyOutResult, RemovalHandOverResult};
 pub use decision::SignableCall;

@@ -641,6 +641,7 @@ impl Running {
             district: None,
             cluster: CLUSTER.to_string(),
             endpoints: vec![address],
+            only_endpoints: false,
             ca,
             policy: None,
             default_identity: Some("station".to_owned()),

@@ -1,6 +1,6 @@
 //! The web console 证据库房: pages made on the server, for people who never type a command.
 //!
-//! It is a client like any other. It stores only packages that wait for their download, and whatever it does for a person is a gRPC call that the cluster judges
+//! It is a client like any other. It stores only the nodes' addresses and packages that wait for their download, and whatever it does for a person is a gRPC call that the cluster judges
 //! as that person's (`docs/dev/design/applications.md`). A request goes this way:
 //!
 //! ```text
@@ -191,7 +191,7 @@ fn build_console(settings: &Settings, context: &Context) -> Result<Console, Cons
     let site = guard::Site::from_origin(&settings.origin).filter(|site| site.is_secure == settings.has_tls());
     let site = site.ok_or_else(|| ConsoleError::Origin(settings.origin.clone()))?;
     let connect = |identity| {
-        let calling = ClientSettings { patience: TIMEOUT, nodes: Some(Arc::default()), ..Default::default() };
+        let calling = ClientSettings { patience: TIMEOUT, ..ClientSettings::for_command() };
         Client::connect_with(context, identity, calling)
     };
     let mut trial_clients = BTreeMap::new();

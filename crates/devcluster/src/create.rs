@@ -117,6 +117,7 @@ pub fn create(root: &Path, plan: &Plan, system: &ClockAndRandom) -> Result<DevFo
         ca: "pki/client-ca.pem".into(),
         policy: Some("policy.tlog-policy".into()),
         default_identity: None,
+        only_endpoints: false,
         server_name: None,
         identities: people.iter().map(|(name, _)| welcome::context_identity_entry(name)).collect(),
     };

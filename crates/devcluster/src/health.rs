@@ -125,6 +125,7 @@ fn first_fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Messag
 fn connect_to_one_node(context: &Context, endpoint: &str) -> Result<Client, Failure> {
     let mut context = context.clone();
     context.endpoints = vec![endpoint.to_owned()];
+    context.only_endpoints = true;
     let settings =
         ClientSettings { call_deadline: LOOK_DEADLINE, patience: Duration::ZERO, ..ClientSettings::default() };
     Ok(Client::connect_with(&context, Some("ops"), settings)?)

@@ -66,9 +66,7 @@ use std::sync::Arc;
 use axum::{Router, http::HeaderValue, middleware, response::Response};
 use strongroom_machine::rules;
 use strongroom_proto::handshake::{self, RULES_HEADER};
-use strongroom_proto::{COMMENTED_DESCRIPTORS, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER, add_client_services};
-use strongroom_topology::{NodeRow, NodeState};
-use strongroom_types::limits;
+use strongroom_proto::{COMMENTED_DESCRIPTORS, TRIAL_HEADER, add_client_services};
 use tonic::service::Routes;
 use tonic_health::pb::health_server::{Health, HealthServer};
 
@@ -79,7 +77,7 @@ use crate::{
     edge::Edge,
     json_api::{self, JsonApi},
     node::Node,
-    unknown,
+    node_headers, unknown,
 };
 
 pub(crate) fn build_client_routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::Result<Routes> {
@@ -112,17 +110,7 @@ fn with_cluster_headers(node: &Node, mut response: Response) -> Response {
     handshake::name_own_release(headers);
     headers.insert(RULES_HEADER, rules::CURRENT.into());
     let nodes = node.directory.nodes();
-    let serves = |row: &&NodeRow| row.state == NodeState::InService && row.kind.serves_catalogue();
-    let serving = nodes.iter().filter(serves).take(limits::NODES_TOLD_MAX);
-    let addresses: Vec<_> = serving.map(|row| row.client_address.as_str()).collect();
-    if let Ok(addresses) = HeaderValue::from_str(&addresses.join(",")) {
-        headers.insert(NODES_HEADER, addresses);
-    }
-    let answers = |row: &&NodeRow| serves(row) && node.beats.is_reachable(row.id, node.boottime_ms());
-    let gateway = |row: &NodeRow| format!("{} {}", row.client_address, hex::encode(row.district.as_str()));
-    let gateways: Vec<_> = nodes.iter().filter(answers).take(limits::NODES_TOLD_MAX).map(gateway).collect();
-    if let Ok(gateways) = HeaderValue::from_str(&gateways.join(",")) {
-        headers.insert(GATEWAYS_HEADER, gateways);
-    }
+    node_headers::name_serving_nodes(headers, &nodes);
+    node_headers::name_answering_nodes(headers, &nodes, |other| node.beats.is_reachable(other, node.boottime_ms()));
     response
 }

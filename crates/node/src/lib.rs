@@ -29,6 +29,7 @@ mod tiles;
 
 mod edge;
 mod incomplete;
+mod node_headers;
 mod streams;
 mod unknown;
 

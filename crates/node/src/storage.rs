@@ -91,7 +91,11 @@ pub(crate) async fn run(
         tls: client_tls,
         limits: AcceptLimits::default(),
         tuning: NetTuning::CLIENTS,
-        routes: serve::client_refusing_routes(node.member.id, tonic::service::Routes::new(health_service)),
+        routes: serve::client_refusing_routes(
+            node.member.id,
+            Arc::clone(&node.member.directory),
+            tonic::service::Routes::new(health_service),
+        ),
         shards: None,
         refusals: Arc::clone(&node.refusals),
     };

@@ -42,7 +42,6 @@ fn main() {
     globals.print_acting_identity();
     globals.warn_of_upgrade_gaps_in_answers();
     globals.warn_if_trial_cluster();
-    globals.save_nodes_to_context();
     if let Err(failure) = done {
         let told = failure.render(globals.output().lang);
         // If stderr is closed, the message is lost.

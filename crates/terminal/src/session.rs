@@ -3,12 +3,12 @@
 use std::io::{self, IsTerminal as _};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use clap::builder::{EnumValueParser, TypedValueParser};
 use clap::{Args, ValueEnum};
-use strongroom_client::{Client, ClientSettings, ConfirmSigning, Context, Failure, LearnedAddresses};
+use strongroom_client::{Client, ClientSettings, ConfirmSigning, Context, Failure};
 use strongroom_i18n::naming;
 use strongroom_i18n::offices::guess_role_from_office_name;
 use strongroom_i18n::{Lang, agency, signing};
@@ -48,8 +48,6 @@ pub struct Globals {
     pub has_succeeded: Arc<AtomicBool>,
     #[arg(skip)]
     pub acted: Arc<OnceLock<String>>,
-    #[arg(skip)]
-    pub nodes: Arc<Mutex<LearnedAddresses>>,
     #[arg(skip)]
     pub has_own_context: bool,
 }
@@ -150,14 +148,6 @@ impl Globals {
         }
     }
 
-    /// Notes in one's own context where further nodes are: they come and go, and one of them is enough to find the others.
-    pub fn save_nodes_to_context(&self) {
-        let nodes = self.nodes.lock().unwrap_or_else(PoisonError::into_inner);
-        let (Some(path), true, false) = (&self.context, self.has_own_context, nodes.named.is_empty()) else { return };
-        // Where it cannot be noted, the next command finds them again.
-        let _ = Context::add_endpoints(path, nodes.answered.as_deref(), &nodes.named);
-    }
-
     pub fn output(&self) -> Output {
         let lang = self.lang.unwrap_or_else(|| Lang::from_environment(|name| std::env::var(name).ok()));
         Output { format: self.output, lang }
@@ -199,9 +189,6 @@ impl Globals {
         let confirm = Some(self.signing_confirmation_callback(context.clone(), identity.map(str::to_owned)));
         let met_trial = Arc::clone(&self.met_trial);
         let changed = Arc::clone(&self.changed);
-        // A context that was named may stand for one node. A station goes on with any.
-        let goes_on = self.has_own_context || usual == UsualRole::Station;
-        let nodes = goes_on.then(|| Arc::clone(&self.nodes));
         let output = self.output();
         let warn: Arc<dyn Fn(Message) + Send + Sync> = Arc::new(move |warning| output.warn(warning));
         let settings = ClientSettings {
@@ -211,7 +198,6 @@ impl Globals {
             met_trial,
             changed,
             confirm,
-            nodes,
             state_folder: ClientSettings::for_command().state_folder,
             ..settings
         };
@@ -378,7 +364,6 @@ mod tests {
             has_succeeded: Arc::default(),
             changed: Arc::default(),
             acted: Arc::default(),
-            nodes: Arc::default(),
             has_own_context: false,
         }
     }

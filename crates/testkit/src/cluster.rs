@@ -305,13 +305,14 @@ impl Cluster {
         self.write_context_for_addresses(&nodes.join("-"), &addresses)
     }
 
-    /// A context that leads to these addresses.
+    /// A context that leads to these addresses and no others.
     #[must_use]
     pub fn write_context_for_addresses(&self, name: &str, addresses: &[String]) -> PathBuf {
         let text = std::fs::read_to_string(self.file_path("context.toml")).expect("reads");
         let begin = text.find("endpoints = [").expect("endpoints");
         let end = begin + text[begin..].find(']').expect("their end") + 1;
-        let text = format!("{}endpoints = {addresses:?}{}", &text[..begin], &text[end..]);
+        let only = if text.contains("only-endpoints") { "" } else { "\nonly-endpoints = true" };
+        let text = format!("{}endpoints = {addresses:?}{only}{}", &text[..begin], &text[end..]);
         let path = self.file_path(&format!("context-{name}.toml"));
         std::fs::write(&path, text).expect("writes");
         path

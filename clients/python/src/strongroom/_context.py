@@ -11,7 +11,18 @@ from cryptography.hazmat.primitives.asymmetric import ec, ed25519
 
 from . import _key, _pasted, _text
 
-KEYS = {"cluster", "endpoints", "ca", "policy", "default-identity", "server-name", "district", "identities"}
+KEYS = {
+    "cluster",
+    "endpoints",
+    "only-endpoints",
+    "ca",
+    "policy",
+    "default-identity",
+    "server-name",
+    "district",
+    "identities",
+}
+ADDRESS = re.compile(r"[\w.:\[\]-]+:\d{1,5}")
 
 
 class Context:
@@ -36,12 +47,15 @@ class Context:
             raise ValueError(f"unknown key {min(unknown)}")
         self.cluster: str = settings["cluster"].lower()
         self.endpoints: list[str] = settings["endpoints"]
+        self.only_endpoints: bool = settings.get("only-endpoints", False)
         self.server_name: str | None = settings.get("server-name")
         self.district: str | None = settings.get("district")
         if not re.fullmatch("[0-9a-f]{32}", self.cluster):
             raise ValueError("cluster must be 32 hex digits")
-        if not self.endpoints or not all(re.fullmatch(r"[\w.:\[\]-]+:\d{1,5}", one) for one in self.endpoints):
+        if not self.endpoints or not all(ADDRESS.fullmatch(one) for one in self.endpoints):
             raise ValueError("endpoints must be a list of HOST:PORT")
+        if not isinstance(settings.get("only-endpoints", False), bool):
+            raise TypeError("only-endpoints must be true or false")
         for key in ("server-name", "district"):
             # It would match no node, and nothing would say why.
             if _pasted.INVISIBLE.search(settings.get(key, "")):

@@ -5,7 +5,7 @@ import random
 import time
 from collections.abc import Collection
 
-from ._context import Context
+from ._context import ADDRESS, Context
 
 # Every answer names the nodes that take uploads, as "HOST:PORT DISTRICT_IN_HEX,…".
 HEADER = "strongroom-gateways"
@@ -16,32 +16,44 @@ SILENT_S = 600
 
 
 class District:
-    """The context's endpoints in its own district, by their index. Other nodes may be behind a firewall."""
+    """The context's endpoints and the nodes that answers have named, and which of them are in the own district."""
 
     def __init__(self, context: Context) -> None:
-        self._endpoints = context.endpoints
-        self._name_hex = context.district.encode().hex() if context.district else None
-        self._name, self._is_checked = context.district, False
-        self._near: list[int] = []
-        self._silent_until: dict[int, float] = {}
+        self._context = context
+        self._endpoints = list(dict.fromkeys(context.endpoints))
+        self._near: list[str] = []
+        self._has_warned = False
+        self._silent_until: dict[str, float] = {}
 
     def note_told(self, told: str) -> None:
-        if self._name_hex:
-            nodes = told.split(",")
-            self._near = [turn for turn, one in enumerate(self._endpoints) if f"{one} {self._name_hex}" in nodes]
-            is_known = any(one.endswith(f" {self._name_hex}") for one in nodes)
-            if not (self._is_checked or is_known or len(nodes) >= NODES_TOLD_MAX):
-                logging.getLogger("strongroom").warning(
-                    "no node of district %r answers: check `district` in context.toml", self._name
-                )
-            self._is_checked = True
+        context = self._context
+        entries = [one.partition(" ") for one in told.split(",")[:NODES_TOLD_MAX]]
+        districts = {address: district for address, _, district in entries if ADDRESS.fullmatch(address)}
+        if not context.only_endpoints:
+            # A node that is cut off names only itself, so those that were named before stay, as far as there is room.
+            known = dict.fromkeys([*context.endpoints, *districts, *self._endpoints])
+            self._endpoints = list(known)[: len(context.endpoints) + 2 * NODES_TOLD_MAX]
+        if not context.district:
+            return
+        own = [address for address, district in districts.items() if district == context.district.encode().hex()]
+        self._near = [address for address in own if address in self._endpoints]
+        is_unknown = not own and len(districts) < NODES_TOLD_MAX
+        if is_unknown and not self._has_warned:
+            logging.getLogger("strongroom").warning(
+                "no node of district %r answers: check `district` in context.toml", context.district
+            )
+        self._has_warned = is_unknown
 
-    def note_silence(self, turn: int) -> None:
-        self._silent_until[turn] = time.monotonic() + SILENT_S
+    def note_silence(self, endpoint: str) -> None:
+        self._silent_until[endpoint] = time.monotonic() + SILENT_S
 
-    def nearest(self, turn: int, tried: Collection[int] = ()) -> int:
-        """`turn`, unless it is of another district and the own one has a node that is worth a try."""
+    def following(self, endpoint: str) -> str:
+        endpoints = self._endpoints
+        return endpoints[(endpoints.index(endpoint) + 1) % len(endpoints)] if endpoint in endpoints else endpoints[0]
+
+    def nearest(self, endpoint: str, tried: Collection[str] = ()) -> str:
+        """`endpoint`, unless it is of another district and the own one has a node that is worth a try."""
         now = time.monotonic()
         able = [one for one in self._near if one not in tried and self._silent_until.get(one, now) <= now]
         # Chance spreads the docks of a district over its nodes.
-        return random.choice(able) if able and turn not in able else turn
+        return random.choice(able) if able and endpoint not in able else endpoint

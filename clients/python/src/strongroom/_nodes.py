@@ -104,7 +104,7 @@ class Nodes:
             raise ValueError("silence_s and patience_s must be positive numbers of seconds")
         self.context, self._silence_s, self._patience_s = context, silence_s, patience_s
         self._channels: dict[str, grpc.Channel] = {}
-        self._turn, self._district = 0, District(context)
+        self._current, self._district = context.endpoints[0], District(context)
         self.closed = threading.Event()
 
     def call(self, request: Message, answer: type[M], metadata: Metadata = ()) -> M:
@@ -118,10 +118,10 @@ class Nodes:
 
     def retry(self, attempt: Callable[[Course], T]) -> T:
         course, pause_s = Course(self._district, self._silence_s), 0.05
-        self._turn = turn = self._district.nearest(self._turn)
-        tried: set[int] = set()
+        self._current = endpoint = self._district.nearest(self._current)
+        tried: set[str] = set()
         while not self.closed.is_set():
-            endpoint, before = self.context.endpoints[turn], course.farthest
+            before = course.farthest
             course.channel = self._channel(endpoint)
             course.moved()
             try:
@@ -141,17 +141,18 @@ class Nodes:
                 failure = Unavailable(f"nothing moved for {course.silence_s:g} s")
                 # The line may be so slow that its buffers take longer to drain.
                 course.silence_s = max(self._silence_s, min(2 * course.silence_s, self._patience_s))
+            cause = f"{endpoint}: {failure}"
             # A node that took bytes holds a partial chunk, and one that reads an item back is still at it.
             if is_silent or (course.farthest == before and reason != "RECEIPT_PENDING"):
-                tried.add(turn)
+                tried.add(endpoint)
                 if reason is None:
-                    self._district.note_silence(turn)
-                self._turn = turn = self._district.nearest((turn + 1) % len(self.context.endpoints), tried)
+                    self._district.note_silence(endpoint)
+                self._current = endpoint = self._district.nearest(self._district.following(endpoint), tried)
             left_s = course.advanced_at + self._patience_s - time.monotonic()
             if left_s <= 0:
-                told = f"no progress for {self._patience_s:g} s, so try again later; last at {endpoint}: {failure}"
+                told = f"no progress for {self._patience_s:g} s, so try again later; last at {cause}"
                 raise Unavailable(told) from failure
-            logging.getLogger("strongroom").info("trying again after %s: %s", endpoint, failure)
+            logging.getLogger("strongroom").info("trying again after %s", cause)
             pause_s = 0.05 if course.farthest > before else min(1.5 * pause_s, PAUSE_S_MAX)
             self.closed.wait(min(pause_s, left_s))
         raise ValueError("the client is closed")
@@ -166,7 +167,9 @@ class Nodes:
             return channel
         context = self.context
         tls = grpc.ssl_channel_credentials(context.ca, context.key, context.certificate)
-        named = [("grpc.ssl_target_name_override", context.server_name)] if context.server_name else []
+        # A node's certificate carries the host by which the cluster names it.
+        name = context.server_name if endpoint in context.endpoints else None
+        named = [("grpc.ssl_target_name_override", name)] if name else []
         return self._channels.setdefault(endpoint, grpc.secure_channel(endpoint, tls, [*OPTIONS, *named]))
 
 

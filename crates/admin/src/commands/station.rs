@@ -83,11 +83,8 @@ async fn serve(config: Config, globals: &Globals) -> Result<(), Failure> {
     }
     let context = globals.load_context()?;
     let policy = receipts::read_context_policy(&context)?;
-    let settings = ClientSettings {
-        patience: PATIENCE,
-        nodes: Some(std::sync::Arc::clone(&globals.nodes)),
-        ..ClientSettings::default()
-    };
+    let settings =
+        ClientSettings { patience: PATIENCE, state_folder: Some(config.state.clone()), ..ClientSettings::default() };
     let cluster = ClusterConnection {
         client: Client::connect_with(&context, globals.choose_identity(&context, UsualRole::Station), settings)?,
         has_policy: policy.is_some(),
@@ -98,7 +95,6 @@ async fn serve(config: Config, globals: &Globals) -> Result<(), Failure> {
         ran = strongroom_station::run(config, cluster) => match ran? {},
         () = signals::wait_for_termination() => {}
     }
-    globals.save_nodes_to_context();
     // Threads may hang on a card, and the station is made to be ended at any moment.
     std::process::exit(0)
 }

@@ -58,6 +58,8 @@ pub(crate) struct Attempts {
     pub(crate) pause_longest: Duration,
     /// Nodes whose certificate was not good, that took ours for that, or that run an earlier release.
     pub(super) distrusted: BTreeSet<String>,
+    /// The nodes that have failed in this round.
+    pub(super) tried: BTreeSet<String>,
     /// The last answer that asked to try again, and when it came.
     pub(super) put_off: Option<(Instant, Status)>,
     has_told_of_wait: bool,
@@ -81,6 +83,7 @@ impl Attempts {
             next_pause: PAUSE_FIRST,
             pause_longest: PAUSE_LONGEST,
             distrusted: BTreeSet::new(),
+            tried: BTreeSet::new(),
             put_off: None,
             has_told_of_wait: false,
         }

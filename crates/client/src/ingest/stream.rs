@@ -135,7 +135,7 @@ impl Ingest<'_> {
                     recovered.map_err(|error| self.gave_up_error(error, &course))?;
                     if course.reached != before {
                         // It has what came of a chunk that is not full: elsewhere that is sent again.
-                        self.client.prefer_endpoint(&endpoint);
+                        self.client.prefer_node(&endpoint.address);
                     }
                 }
             }

@@ -19,17 +19,20 @@ use super::{
     calls::{self, Call, Failed, Listed, Trusted},
 };
 use crate::{
-    introduction, peer,
+    directory::Directory,
+    introduction, node_headers, peer,
     remote_shards::ShardPort,
     site::{Disks, NotErased, Trust, attest},
 };
 
-/// A client that still has this address is sent on to its next one.
-pub(super) fn client_refusing_routes(node: NodeId, health: Routes) -> Routes {
+/// A client that still has this address is sent on to the catalogue nodes.
+pub(super) fn client_refusing_routes(node: NodeId, directory: Arc<Directory>, health: Routes) -> Routes {
     let refuse = move || async move {
         let what = msg!("storage-node-serves-no-clients", node);
         let refusal = Refusal::new(Reason::NoLeader, Cite::NONE, what, msg!("hint-call-catalogue-node"));
-        status::from_refusal(&refusal).into_http::<axum::body::Body>()
+        let mut answer = status::from_refusal(&refusal).into_http::<axum::body::Body>();
+        node_headers::name_serving_nodes(answer.headers_mut(), &directory.nodes());
+        answer
     };
     let name_release = middleware::map_response(|mut answer: HttpResponse| async move {
         handshake::name_own_release(answer.headers_mut());
@@ -152,9 +155,23 @@ mod tests {
 
     #[tokio::test]
     async fn a_storage_node_names_its_release_so_that_clients_do_not_take_it_for_an_earlier_one() {
-        let mut routes = client_refusing_routes(NodeId(4), Routes::new(tonic_health::server::health_reporter().1));
-        let request = axum::http::Request::post("/grpc.health.v1.Health/Check").body(Body::empty());
-        let answer = routes.call(request.expect("a request")).await.expect("is answered");
-        assert_eq!(Release::from_headers(&MetadataMap::from_headers(answer.headers().clone())), Some(Release::OWN));
+        assert_eq!(Release::from_headers(&headers_of_answer("/grpc.health.v1.Health/Check").await), Some(Release::OWN));
+    }
+
+    #[tokio::test]
+    async fn a_storage_node_names_the_catalogue_nodes_to_a_client_that_it_refuses() {
+        let headers = headers_of_answer("/strongroom.cluster.v1.ClusterService/ShowStatus").await;
+        assert_eq!(
+            headers.get(strongroom_proto::NODES_HEADER).expect("names them"),
+            "10.0.0.1:1,10.0.0.2:1,10.0.0.3:1"
+        );
+    }
+
+    async fn headers_of_answer(path: &str) -> MetadataMap {
+        let directory = Arc::new(Directory::new(&crate::jobs::testing::sample_genesis(3), Vec::new()));
+        let health = Routes::new(tonic_health::server::health_reporter().1);
+        let request = axum::http::Request::post(path).body(Body::empty()).expect("a request");
+        let answer = client_refusing_routes(NodeId(4), directory, health).call(request).await.expect("is answered");
+        MetadataMap::from_headers(answer.headers().clone())
     }
 }

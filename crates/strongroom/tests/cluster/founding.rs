@@ -4,7 +4,6 @@
 
 mod console;
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::io::Write as _;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpListener};
@@ -279,15 +278,17 @@ fn the_machines_join(town: &Town, machines: &[Machine], found: &Path) {
 fn one_address_leads_to_all(town: &Town) {
     let path = town.path("chen/.config/strongroom/context.toml");
     let read = || fs::read_to_string(&path).expect("reads").parse::<toml::Table>().expect("TOML");
-    let known = || {
-        let endpoints = read()["endpoints"].as_array().expect("a list").clone();
-        endpoints.iter().map(ToString::to_string).collect::<BTreeSet<_>>()
-    };
-    let (all, mut one) = (known(), read());
+    let mut one = read();
+    let all = one["endpoints"].as_array().expect("a list").clone();
     one["endpoints"].as_array_mut().expect("a list").truncate(1);
     fs::write(&path, one.to_string()).expect("writes");
     let status = town.run_for_json("chen", &["cluster", "status"]);
-    assert_eq!(known(), all, "it knows the others again");
+    let remembered = fs::read_dir(town.path("chen/.local/state/strongroom/nodes")).expect("a folder");
+    let remembered: Vec<_> =
+        remembered.map(|file| fs::read_to_string(file.expect("a file").path()).expect("reads")).collect();
+    let names_all = |text: &String| all.iter().all(|endpoint| text.contains(endpoint.as_str().expect("an address")));
+    assert!(remembered.iter().any(names_all), "it knows the others again: {remembered:?}");
+    assert_eq!(read(), one, "the context is left as it was written");
     assert_eq!(status["fingerprint"], town.fingerprint(), "everybody sees what the founder read out");
 }
 

@@ -22,6 +22,7 @@ mod draws;
 mod effects;
 mod facts;
 mod faults;
+mod finding_nodes;
 mod founding;
 mod growing;
 mod guide;

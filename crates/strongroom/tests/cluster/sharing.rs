@@ -61,10 +61,11 @@ fn uploads_take_turns_and_the_next_command_knows_of_a_silent_node() {
 
     cluster.run_dev_verb_on_nodes("kill", &["n1"]);
     wait_for("an answer", || cluster.run(&["item", "list"]).status.success());
-    let remembered = fs::read_dir(cluster.scratch_path("station-state/silent")).expect("is there").flatten().next();
+    let remembered = fs::read_dir(cluster.scratch_path("station-state/nodes")).expect("is there").flatten().next();
     let remembered = fs::read_to_string(remembered.expect("a file").path()).expect("reads");
     let address = nodes[0]["client"].as_str().expect("an address");
-    assert!(remembered.contains(address), "{remembered}");
+    let remembered: serde_json::Value = serde_json::from_str(&remembered).expect("JSON");
+    assert!(remembered["silent"].get(address).is_some(), "{remembered}");
 
     // A command turns to n1 only while the others ask it to wait, as during the election.
     let in_its_place = std::net::TcpListener::bind(address).expect("binds");

@@ -23,7 +23,7 @@ fn start_cluster() -> Cluster {
 
 /// The whole second that comes next, as a camera's names have it.
 #[allow(clippy::disallowed_methods, reason = "cameras record by the same clock as the cluster's")]
-fn start_of_next_second() -> UnixMillis {
+pub(crate) fn start_of_next_second() -> UnixMillis {
     let seconds = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).expect("after 1970").as_secs();
     UnixMillis(1000 * i64::try_from(seconds + 1).expect("fits"))
 }
@@ -37,7 +37,7 @@ fn run_for_rows(cluster: &Cluster, words: &str) -> Vec<Value> {
 }
 
 /// The items that have these bytes.
-fn items_with_content(cluster: &Cluster, bytes: &[u8]) -> Vec<Value> {
+pub(crate) fn items_with_content(cluster: &Cluster, bytes: &[u8]) -> Vec<Value> {
     let digest = blake3::hash(bytes).to_string();
     run_for_rows(cluster, "item list --limit 1000")
         .into_iter()

@@ -16,18 +16,22 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
 
-/** Reads the context file. It knows the TOML that Strongroom writes there: tables, strings and lists of strings. */
+/** Reads the context file. It knows the TOML that Strongroom writes there: tables, strings, lists and booleans. */
 final class Context {
     private static final Pattern STRING = Pattern.compile(Pasted.STRING);
     private static final Pattern SPACE = Pattern.compile("\\s*");
     private static final Pattern ENTRY = Pattern.compile(
-            "(?:\\[(.+)]|([\\w-]+)\\s*=\\s*(" + Pasted.STRING + "|\\[(?:[\\s,]|" + Pasted.STRING + ")*+]))\\s*");
-    private static final String KEYS =
-            "cluster|endpoints|ca|policy|default-identity|server-name|district|identities\\..+\\.(certificate|key)";
+            "(?:\\[(.+)]|([\\w-]+)\\s*=\\s*(true|false|" + Pasted.STRING
+                    + "|\\[(?:[\\s,]|" + Pasted.STRING + ")*+]))\\s*");
+    private static final String KEYS = "cluster|endpoints|ca|policy|default-identity|server-name|district"
+            + "|identities\\..+\\.(certificate|key)";
+    private static final String ONLY_ENDPOINTS = "only-endpoints";
 
     final String cluster;
     final List<String> endpoints;
-    /** The name in the nodes' certificates, or null if that is each endpoint's host. */
+    /** Whether no other address is ever called. */
+    final boolean onlyEndpoints;
+    /** The name in the certificates at the endpoints, or null if that is each endpoint's host. */
     final String serverName;
     /** The district whose nodes are asked first, or null. */
     final String district;
@@ -49,6 +53,7 @@ final class Context {
                     throw new IllegalArgumentException("endpoints must be a list of HOST:PORT");
                 }
             }
+            onlyEndpoints = optional(ONLY_ENDPOINTS, "false").equals("true");
             serverName = optionalName("server-name");
             district = optionalName("district");
             policies = Text.read(file.resolveSibling(required("policy").get(0)));
@@ -79,6 +84,11 @@ final class Context {
             }
             if (entry.group(1) != null) {
                 table = entry.group(1).replaceAll("[\"']", "").trim() + ".";
+            } else if ((table + entry.group(2)).equals(ONLY_ENDPOINTS)) {
+                if (!entry.group(3).matches("true|false")) {
+                    throw new IllegalArgumentException("only-endpoints must be true or false");
+                }
+                settings.put(ONLY_ENDPOINTS, Collections.singletonList(entry.group(3)));
             } else if ((table + entry.group(2)).matches(KEYS)) {
                 settings.put(table + entry.group(2), strings(entry.group(3)));
             } else {

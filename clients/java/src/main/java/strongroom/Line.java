@@ -50,7 +50,9 @@ final class Line extends SSLSocketFactory implements AutoCloseable {
     Line(Course course) {
         this.course = course;
         node = URI.create("https://" + course.endpoint);
-        name = course.context.serverName == null ? node.getHost() : course.context.serverName;
+        // A node's certificate carries the host by which the cluster names it.
+        boolean isRenamed = course.context.serverName != null && course.context.endpoints.contains(course.endpoint);
+        name = isRenamed ? course.context.serverName : node.getHost();
         tls = course.context.tls.getSocketFactory();
         socket = new Socket(Proxy.NO_PROXY) {
             /** The URL has the name, and not the address. */

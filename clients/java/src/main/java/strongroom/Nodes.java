@@ -19,7 +19,7 @@ final class Nodes {
     private final District district;
     private final Duration silence;
     private final Duration patience;
-    private volatile int lastTurn;
+    private volatile String current;
 
     interface Attempt<T> {
         T run(Course course) throws IOException;
@@ -31,6 +31,7 @@ final class Nodes {
         }
         this.context = context;
         this.district = new District(context);
+        this.current = context.endpoints.get(0);
         this.silence = silence;
         this.patience = patience;
     }
@@ -41,12 +42,12 @@ final class Nodes {
 
     <T> T retry(Attempt<T> attempt) throws IOException {
         Course course = new Course(context, district, silence);
-        Set<Integer> tried = new HashSet<>();
-        int turn = district.nearest(lastTurn, tried);
-        lastTurn = turn;
+        Set<String> tried = new HashSet<>();
+        String endpoint = district.nearest(current, tried);
+        current = endpoint;
         for (long pauseMs = 50; ; ) {
             long before = course.farthest;
-            course.endpoint = context.endpoints.get(turn);
+            course.endpoint = endpoint;
             try {
                 return attempt.run(course);
             } catch (UnavailableException | RefusedException failure) {
@@ -60,11 +61,11 @@ final class Nodes {
                 }
                 // A node that took bytes holds a partial chunk, and one that reads an item back is still at it.
                 if (isSilent || course.farthest == before && !RefusedException.is(failure, "RECEIPT_PENDING")) {
-                    tried.add(turn);
+                    tried.add(endpoint);
                     if (failure instanceof UnavailableException) {
-                        district.noteSilence(turn);
+                        district.noteSilence(endpoint);
                     }
-                    lastTurn = turn = district.nearest((turn + 1) % context.endpoints.size(), tried);
+                    current = endpoint = district.nearest(district.following(endpoint), tried);
                 }
                 String cause = course.endpoint + ": " + failure.getMessage();
                 long leftMs = patience.minusNanos(System.nanoTime() - course.advancedAtNs).toMillis();
