@@ -532,6 +532,7 @@ fn initial_config(place: &NodeDescription) -> RawConfig {
         data_dir: "data".into(),
         genesis: "genesis.cbor".into(),
         registration: None,
+        client_address: None,
         upload_window: None,
         memory_budget: None,
         listen: place.listen.clone(),

@@ -57,7 +57,7 @@ pub use crate::{
 };
 pub use changes::apply_machine_change;
 use facts::add_cluster_facts_to_command;
-pub use facts::current_voter_facts;
+pub use facts::{current_voter_facts, refusal_if_host_name_taken};
 use follow_up::apply_side_effects;
 pub use follow_up::change_node_kinds;
 use nodes::{apply_signed_node_update, decide_topology, is_refusal_recorded};

@@ -66,6 +66,13 @@ impl Hosts {
         Self(std::iter::once(host).chain(further).collect())
     }
 
+    /// The host of the node's address, unless it is among the names of a certificate.
+    #[must_use]
+    pub fn address_host_missing_from(&self, certified: &[String]) -> Option<&str> {
+        let host = self.0.first()?;
+        (!certified.iter().any(|name| is_same_host(name, host))).then_some(host)
+    }
+
     /// A name that both have.
     #[must_use]
     pub fn first_name_shared_with(&self, other: &Self) -> Option<&str> {

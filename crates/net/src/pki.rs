@@ -27,7 +27,8 @@ use zeroize::Zeroizing;
 
 pub use certificate::{
     CertificateFacts, IssuedBy, authority_keys_with_issuer_flag, combined_authority_key_hash,
-    hash_for_keyless_principal, key_hash_of_certificate, parse_facts, public_key_of_certificate, usable_key_hash,
+    hash_for_keyless_principal, hosts_of_certificate, key_hash_of_certificate, parse_facts, public_key_of_certificate,
+    usable_key_hash,
 };
 pub use error::PkiError;
 pub use files::{write_certificate, write_private_key, write_secret};

@@ -13,7 +13,7 @@ use std::{
 use serde::{Deserialize, Serialize};
 use strongroom_i18n::text_file;
 use strongroom_metastore::RaftTiming;
-use strongroom_net::tuning::NetTuning;
+use strongroom_net::{channel::split_host_and_port, pki, tuning::NetTuning};
 use strongroom_shardstore::DiskConfig;
 use strongroom_types::{DiskId, Message, NodeId, ToMessage, argument, msg};
 
@@ -40,6 +40,9 @@ pub struct RawConfig {
     /// For a node that joined later: its registration (`topology::Registration` in stored form).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub registration: Option<PathBuf>,
+    /// Where clients reach this node, as `HOST:PORT`, if that is not where it was installed or has moved to.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client_address: Option<String>,
     /// The bytes that one upload may have in flight to this node, such as `8MiB` for distant stations.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub upload_window: Option<String>,
@@ -190,6 +193,8 @@ pub struct Config {
     pub genesis: PathBuf,
     /// The registration file of a node that joined later.
     pub registration: Option<PathBuf>,
+    /// Overrides the address at which clients are told to reach this node.
+    pub client_address: Option<String>,
     /// The bytes that one upload may have in flight to this node.
     pub upload_window_bytes: u32,
     pub memory_budget_bytes: u64,
@@ -275,6 +280,7 @@ impl RawConfig {
             restore_order: check.resolve_path(&self.data_dir).join("restore.cbor"),
             genesis: check.resolve_path(&self.genesis),
             registration: self.registration.as_deref().map(|path| check.resolve_path(path)),
+            client_address: self.client_address.map(|text| check.parse_address("client-address", &text)).transpose()?,
             upload_window_bytes: check.parse_upload_window(self.upload_window.as_ref())?,
             memory_budget_bytes: check.parse_memory_budget(self.memory_budget.as_ref())?,
             listen: check.parse_listen_addresses(&self.listen)?,
@@ -453,15 +459,17 @@ impl Check<'_> {
         let checked = raw.iter().map(|(name, address)| {
             let key = format!("peer-addresses.{name}");
             let node = name.parse().map_err(|_| self.error_at_key(key.clone(), msg!("config-node-name-invalid")))?;
-            let has_port = address
-                .rsplit_once(':')
-                .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port != 0));
-            self.require_condition(has_port, &key, || {
-                msg!("config-peer-address-invalid", address = Message::quoted(address))
-            })?;
-            Ok((node, address.clone()))
+            Ok((node, self.parse_address(&key, address)?))
         });
         checked.collect()
+    }
+
+    fn parse_address(&self, key: &str, address: &str) -> Result<String, ConfigError> {
+        let is_address = split_host_and_port(address).is_ok_and(|(host, port)| pki::is_valid_host(host) && port != 0);
+        self.require_condition(is_address, key, || {
+            msg!("config-peer-address-invalid", address = Message::quoted(address))
+        })?;
+        Ok(address.to_owned())
     }
 }
 

@@ -15,6 +15,7 @@ use strongroom_types::Message;
 
 mod arrivals;
 mod home;
+mod own_address;
 mod ports;
 mod proof_turns;
 mod run;

@@ -33,6 +33,7 @@ use crate::{
     home,
     keys::ClockKey,
     measured::MeasuredShards,
+    own_address,
     ready::Ready,
     renewal_keys::Renewing,
     runs::RunId,
@@ -240,7 +241,7 @@ fn choose_timing(is_trial: bool, speed: Option<std::ffi::OsString>) -> anyhow::R
     Ok(Timing::for_trial(speed)?)
 }
 
-/// The registration that this node sends at each start, with its current peer address and disks.
+/// The registration that this node sends at each start, with its current addresses and disks.
 fn registration_to_send(
     config: &Config,
     genesis: &Genesis,
@@ -248,9 +249,8 @@ fn registration_to_send(
     mut disks: Vec<DiskId>,
 ) -> Option<Registration> {
     let own = registration.or_else(|| genesis.nodes.iter().find(|node| node.id == config.node).cloned())?;
-    let address = config.peer_addresses.get(&config.node);
     disks.sort_unstable();
-    Some(Registration { peer_address: address.cloned().unwrap_or(own.peer_address), disks, ..own })
+    Some(Registration { disks, ..own_address::with_configured_addresses(own, config) })
 }
 
 /// The machines that the cluster was restored onto, if this is one of them.

@@ -3,9 +3,10 @@
 
 use strongroom_custody::{self as custody, Actor, base::clock, organisation::certificates::NoteCertificate};
 use strongroom_engine::Catalog;
-use strongroom_machine::error::internal_refusal;
+use strongroom_machine::{error::internal_refusal, machine::refusal_if_host_name_taken, node_request::Hosts};
 use strongroom_net::pki;
-use strongroom_types::{NodeId, Reason, Refusal, Rule, UnixMillis, argument, msg};
+use strongroom_topology::{NodeRow, read};
+use strongroom_types::{NodeId, Reason, Refusal, Rule, UnixMillis, argument, msg, rows::Rows};
 
 use crate::node::Node;
 
@@ -26,10 +27,14 @@ impl Node {
                 msg!("hint-ask-voter-for-renewal"),
             )
         })?;
-        let clock = clock::read(&*self.catalog.read().await?).map_err(internal_refusal)?;
+        let (clock, new_host) = {
+            let rows = self.catalog.read().await?;
+            (clock::read(&*rows).map_err(internal_refusal)?, host_to_add(&*rows, node, shown)?)
+        };
         // Compliance time is never ahead, whatever the wall clocks show.
         let now = clock.t.plus_ms(-clock.trial_ms)..=self.agreed_wall_time()?;
-        let renewed = voter.renew_server_certificate(shown, key, node, &self.renewing.clients_pem, now);
+        let renewed =
+            voter.renew_server_certificate(shown, key, node, new_host.as_deref(), &self.renewing.clients_pem, now);
         let renewed = renewed.map_err(|error| Refusal::invalid(argument!(error)))?;
         let facts = pki::parse_facts(renewed.as_bytes()).map_err(internal_refusal)?;
         let note: custody::Command = NoteCertificate { node, key: facts.key_hash, until: facts.not_after }.into();
@@ -48,5 +53,26 @@ impl Node {
 
     pub(crate) fn clock_row(&self) -> Result<clock::ClockRow, Refusal> {
         clock::read(&*self.metastore.local_view().rows()).map_err(internal_refusal)
+    }
+}
+
+/// The host at which clients are told to reach a node, if its certificate `shown` lacks it. A storage node serves no
+/// client, and is trusted less, so it cannot choose a name.
+pub(crate) fn uncertified_host(row: &NodeRow, shown: &str) -> Option<String> {
+    if !row.kind.serves_catalogue() {
+        return None;
+    }
+    let certified = pki::hosts_of_certificate(shown.as_bytes()).ok()?;
+    Hosts::new(&row.client_address, &row.labels).address_host_missing_from(&certified).map(str::to_owned)
+}
+
+/// The name that a node's next certificate gains. It comes from the rows, where the move is on record, and not from the
+/// request. With another node's name it could pose as that node.
+fn host_to_add(rows: &dyn Rows, node: NodeId, shown: &str) -> Result<Option<String>, Refusal> {
+    let row = read::node(rows, node).map_err(internal_refusal)?;
+    let Some(host) = row.and_then(|row| uncertified_host(&row, shown)) else { return Ok(None) };
+    match refusal_if_host_name_taken(rows, node, &Hosts(vec![host.clone()])).map_err(internal_refusal)? {
+        Some(refusal) => Err(Refusal { remedy: msg!("hint-move-to-own-address"), ..refusal }),
+        None => Ok(Some(host)),
     }
 }

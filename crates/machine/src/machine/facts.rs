@@ -220,7 +220,8 @@ fn node_admission_facts(rows: &dyn Rows, node: NodeId, request: &[u8], renews: b
         Err(refused) => return Ok(Candidate { node: node.0, refused: Some(refused), ..Candidate::default() }),
     };
     let tried = topology::apply(&mut Overlay::new(rows), &admission_command(registration.clone(), renews))?;
-    let taken = refusal_if_host_name_taken(rows, &registration)?;
+    let taken =
+        refusal_if_host_name_taken(rows, node, &Hosts::new(&registration.client_address, &registration.labels))?;
     Ok(Candidate {
         node: node.0,
         district: registration.district.to_string(),
@@ -234,14 +235,13 @@ fn node_admission_facts(rows: &dyn Rows, node: NodeId, request: &[u8], renews: b
 /// Refuses a host name that another node has: with a certificate for it, the machine could impersonate that node to
 /// clients. Trial clusters are exempt, because their nodes share a machine. A lost node's names are free for its
 /// replacement.
-fn refusal_if_host_name_taken(rows: &dyn Rows, new: &topology::Registration) -> Result<Option<Refusal>, RowError> {
+pub fn refusal_if_host_name_taken(rows: &dyn Rows, asking: NodeId, hosts: &Hosts) -> Result<Option<Refusal>, RowError> {
     if CLUSTER.read(rows, &())?.is_some_and(|cluster| cluster.trial) {
         return Ok(None);
     }
-    let hosts = Hosts::new(&new.client_address, &new.labels);
     let away = topology::unreachable::unreachable_nodes_and_disks(rows)?;
     let is_lost = |node| away.iter().any(|row| row.lost && row.part == topology::NodeOrDisk { node, disk: None });
-    let others = nodes_not_removed(rows)?.into_iter().filter(|node| node.id != new.id && !is_lost(node.id));
+    let others = nodes_not_removed(rows)?.into_iter().filter(|node| node.id != asking && !is_lost(node.id));
     let mut taken = others.filter_map(|node| {
         let name = hosts.first_name_shared_with(&Hosts::new(&node.client_address, &node.labels))?;
         let message = msg!("admission-name-taken", node = node.id, name);

@@ -103,6 +103,11 @@ pub fn public_key_of_certificate(pem_or_der: &[u8]) -> Result<Vec<u8>, PkiError>
     parse(pem_or_der).map(|certificate| certificate.spki)
 }
 
+/// The host names and addresses that a certificate is good for.
+pub fn hosts_of_certificate(pem_or_der: &[u8]) -> Result<Vec<String>, PkiError> {
+    parse(pem_or_der).map(|certificate| certificate.hosts)
+}
+
 /// A certificate taken apart.
 pub(super) struct Certificate {
     pub(super) facts: CertificateFacts,

@@ -79,11 +79,13 @@ impl RenewalAuthority {
     /// The next certificate of a node: for a key that it has drawn anew (SubjectPublicKeyInfo in DER) and the names of the one that it
     /// shows clients, which the authority in `clients_pem` signed, or a voter for it. It comes with what proves it to clients.
     /// It is good at every instant that `now` may be, so that clocks which are ahead lock no client out.
+    /// A node that has moved gets `new_host` as a further name.
     pub fn renew_server_certificate(
         &self,
         shown: &str,
         key: &[u8],
         node: NodeId,
+        new_host: Option<&str>,
         clients_pem: &[u8],
         now: RangeInclusive<UnixMillis>,
     ) -> Result<String, PkiError> {
@@ -96,7 +98,8 @@ impl RenewalAuthority {
         let not_after = Validity::for_days_from(*now.end(), SERVER_DAYS).not_after.min(self.not_after);
         let validity = Validity { not_after, ..Validity::for_days_from(*now.start(), 0) };
         let usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
-        let leaf = super::sign_leaf(&self.issuer, &old.facts.subject, usages, &old.hosts, validity, &key)?;
+        let hosts: Vec<_> = old.hosts.into_iter().chain(new_host.map(str::to_owned)).collect();
+        let leaf = super::sign_leaf(&self.issuer, &old.facts.subject, usages, &hosts, validity, &key)?;
         Ok(leaf + &self.certificate_pem)
     }
 }
@@ -116,8 +119,8 @@ pub fn is_dated_ahead(shown: &str, now: UnixMillis) -> bool {
         .is_ok_and(|facts| facts.not_before > now || is_of_voters && facts.not_after > latest)
 }
 
-/// Refuses what a voter gave in place of `shown`, unless it is for this key and the same names and use, clients of the authority in
-/// `clients_pem` take it, and it ends later or mends a wrong date.
+/// Refuses what a voter gave in place of `shown`, unless it is for this key, the same use and all its names, clients of the authority in
+/// `clients_pem` take it, and it has a further name, ends later or mends a wrong date.
 pub fn check_renewed_certificate(
     shown: &str,
     renewed: &str,
@@ -129,8 +132,10 @@ pub fn check_renewed_certificate(
     let old = old?;
     let new = new?;
     let is_the_same = new.spki == key
-        && (&old.facts.subject, old.facts.usage, &old.hosts) == (&new.facts.subject, new.facts.usage, &new.hosts);
-    let end_before = if is_dated_ahead(shown, now) { now } else { old.facts.not_after };
+        && (&old.facts.subject, old.facts.usage) == (&new.facts.subject, new.facts.usage)
+        && new.hosts.starts_with(&old.hosts);
+    let has_further_name = new.hosts.len() > old.hosts.len();
+    let end_before = if has_further_name || is_dated_ahead(shown, now) { now } else { old.facts.not_after };
     let is_later = new.facts.not_after > end_before && !is_dated_ahead(renewed, now);
     if is_the_same && is_later && certificate::is_signed_by_authority(&new, renewed, clients_pem)? {
         return Ok(());
@@ -172,7 +177,7 @@ mod tests {
             // Long after the last one has ended.
             let key = new_public_key();
             let now = NOW.plus_ms(days * super::super::DAY_MS);
-            let next = renewal.renew_server_certificate(&shown, &key, NodeId(1), ca, now..=now).expect("renewed");
+            let next = renewal.renew_server_certificate(&shown, &key, NodeId(1), None, ca, now..=now).expect("renewed");
             check_renewed_certificate(&shown, &next, &key, ca, now).expect("takes its place");
             let before = certificate::public_key_of_certificate(shown.as_bytes()).expect("a certificate");
             for (old, new, key) in [(&next, &shown, &before), (&shown, &next, &before)] {
@@ -185,6 +190,26 @@ mod tests {
     }
 
     #[test]
+    fn a_node_that_moved_gets_its_new_host_beside_its_names_however_long_its_certificate_lasts() {
+        let clients = new_authority(AuthorityKind::Client);
+        let renewal = RenewalAuthority::create(&clients, NOW).expect("made");
+        let ca = clients.certificate_pem().as_bytes();
+        let issued =
+            clients.issue_server_certificate("n1", &["192.0.2.1".to_owned()], Validity::for_days_from(NOW, 900));
+        let shown = issued.expect("issued").certificate_pem;
+        let key = new_public_key();
+        let renew =
+            |host| renewal.renew_server_certificate(&shown, &key, NodeId(1), host, ca, NOW..=NOW).expect("renewed");
+        let moved = renew(Some("n1.example.org"));
+        assert_eq!(
+            certificate::hosts_of_certificate(moved.as_bytes()).expect("reads"),
+            ["192.0.2.1", "n1.example.org"]
+        );
+        check_renewed_certificate(&shown, &moved, &key, ca, NOW).expect("takes its place");
+        check_renewed_certificate(&shown, &renew(None), &key, ca, NOW).expect_err("only ends sooner");
+    }
+
+    #[test]
     fn what_was_renewed_under_clocks_that_were_ahead_is_replaced() {
         let clients = new_authority(AuthorityKind::Client);
         let renewal = RenewalAuthority::create(&clients, NOW).expect("made");
@@ -193,7 +218,7 @@ mod tests {
         let ahead = NOW.plus_ms(365 * super::super::DAY_MS);
         let renewed = |now| {
             renewal
-                .renew_server_certificate(&issue_server_certificate(&clients, "n1"), &key, NodeId(1), ca, now)
+                .renew_server_certificate(&issue_server_certificate(&clients, "n1"), &key, NodeId(1), None, ca, now)
                 .expect("renewed")
         };
         assert!(parse_facts(renewed(NOW..=ahead).as_bytes()).expect("a certificate").not_before < NOW);
@@ -216,7 +241,7 @@ mod tests {
             ("of another authority of the same name", issue_server_certificate(&other, "n1")),
             ("a person's", person),
         ] {
-            let refused = renewal.renew_server_certificate(&shown, &new_public_key(), NodeId(1), ca, NOW..=NOW);
+            let refused = renewal.renew_server_certificate(&shown, &new_public_key(), NodeId(1), None, ca, NOW..=NOW);
             assert!(matches!(refused, Err(PkiError::IssuedByAnother { .. })), "{what}: {refused:?}");
         }
         assert!(RenewalAuthority::create(&new_authority(AuthorityKind::Peer), NOW).is_err(), "nodes need none");
@@ -227,6 +252,7 @@ mod tests {
             &issue_server_certificate(&other, "n1"),
             &key,
             NodeId(1),
+            None,
             other.certificate_pem().as_bytes(),
             NOW..=NOW,
         );

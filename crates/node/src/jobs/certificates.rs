@@ -1,5 +1,6 @@
-//! Renews this node's server certificate before it expires, and reloads renewed certificates without a restart. While
-//! the peer CA is being replaced, it reports this node's progress to the cluster.
+//! Renews this node's server certificate before it expires and when the node has moved, and reloads renewed
+//! certificates without a restart. While the peer CA is being replaced, it reports this node's progress to the
+//! cluster.
 
 use std::{
     sync::Arc,
@@ -21,7 +22,7 @@ use strongroom_net::{
 use strongroom_proto::{peer::RenewCertificateRequest, status};
 use strongroom_types::{NodeId, Refusal, UnixMillis};
 
-use crate::{member::Member, node::Node};
+use crate::{member::Member, node::Node, renewal};
 
 const INTERVAL: Duration = Duration::from_secs(60);
 /// The delay before retrying a failed renewal, and between checks of the peer CAs.
@@ -105,8 +106,14 @@ async fn run_renewal_loop(node: &Member, issuer: Option<&Node>, time: Time<'_>) 
             trusted_at = Instant::now();
         }
         let ends_soon = |now| shown.certificate_facts().not_after.ms_since(now) <= pki::RENEWED_BEFORE_MS;
+        let row = node.directory.node(node.id);
+        let own_address = node.registration.as_ref().map(|own| &own.client_address);
+        let is_address_registered = row.as_ref().map(|row| &row.client_address) == own_address;
+        let has_moved = is_address_registered
+            && row.is_some_and(|row| renewal::uncertified_host(&row, &shown.certificate_pem()).is_some());
         // Clocks that are behind compliance time are certainly wrong.
-        let outcome = if clock.wall >= clock.t && pki::is_dated_ahead(&shown.certificate_pem(), now) {
+        let is_misdated = clock.wall >= clock.t && pki::is_dated_ahead(&shown.certificate_pem(), now);
+        let outcome = if has_moved || is_misdated {
             renew_and_install(node, issuer, shown, now).await
         } else if !ends_soon(now) {
             Ok(())
@@ -118,7 +125,7 @@ async fn run_renewal_loop(node: &Member, issuer: Option<&Node>, time: Time<'_>) 
         let pause = match outcome {
             Ok(()) => {
                 told.clear();
-                node.timing.scale_duration(INTERVAL)
+                node.timing.scale_duration(if is_address_registered { INTERVAL } else { RETRY_INTERVAL })
             }
             Err(why) => {
                 if told != why {

@@ -355,6 +355,7 @@ impl Cluster {
             data_dir: "data".into(),
             genesis: "../../genesis.cbor".into(),
             registration: None,
+            client_address: None,
             upload_window: None,
             memory_budget: None,
             listen: RawListen {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde_json::Value;
 use strongroom_testkit::dock::{Dock, make_wav_bytes, wav_path_on_card, write_file_with_parents};
-use strongroom_testkit::{Cluster, Shape, wait_for};
+use strongroom_testkit::{Cluster, Shape, seeded_random_bytes, wait_for};
 
 use crate::BINARY;
 use crate::console::visitor::Visitor;
@@ -93,4 +93,36 @@ fn a_district_is_added_and_another_removed_while_a_station_uploads() {
     let said = String::from_utf8_lossy(&answered.stderr);
     assert!(answered.status.success() && said.contains("no node of district"), "{said}");
     assert!(read_contexts() == written, "no context was edited");
+}
+
+#[test]
+fn a_node_that_moved_is_shown_certified_and_found_at_its_new_address() {
+    let cluster = Cluster::start_new(BINARY, Shape::three_nodes());
+    let moved = |port| listen_address(&cluster, "n3", port).replace("127.0.0.1:", "127.0.0.9:");
+    let [client, peer] = ["client", "peer"].map(moved);
+    cluster.run_dev_verb_on_nodes("stop", &["n3"]);
+    let mut config = read_toml(&cluster, "nodes/n3/node.toml");
+    config["listen"]["client"] = client.clone().into();
+    config["listen"]["peer"] = peer.clone().into();
+    let config = format!("{config}\n[peer-addresses]\nn3 = {peer:?}\n");
+    fs::write(cluster.file_path("nodes/n3/node.toml"), config).expect("writes");
+    // `dev start` asks the node whether it serves, at the address that this file has.
+    let mut dev = read_toml(&cluster, "dev.toml");
+    dev["node"][2]["client"] = client.clone().into();
+    fs::write(cluster.file_path("dev.toml"), dev.to_string()).expect("writes");
+    cluster.run_dev_verb_on_nodes("start", &["n3"]);
+
+    wait_for("the new address in the status", || node_status(&cluster, "n3")["address"] == client.as_str());
+    let context = write_context(&cluster, "n1", "d3");
+    let mut seed = 0;
+    wait_for("an upload through n3, of which the context knows nothing", || {
+        seed += 1;
+        let file = cluster.scratch_path(&format!("film-{seed}"));
+        fs::write(&file, seeded_random_bytes(2 << 20, seed)).expect("writes");
+        let times = "--recorded-start 2026-03-01T09:30:00 --recorded-end 2026-03-01T09:31:00";
+        let line = format!("ingest {} --device D1 --unit U1 {times}", file.display());
+        let sent = cluster.run_with_context(&context, &line.split(' ').collect::<Vec<_>>());
+        assert!(sent.status.success(), "{sent:?}");
+        has_received_footage(&cluster, "n3")
+    });
 }
