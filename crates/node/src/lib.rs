@@ -22,6 +22,7 @@ mod run;
 
 pub mod check;
 pub mod config;
+pub mod disk_entries;
 pub mod logging;
 
 mod handlers;

@@ -262,11 +262,16 @@ fn restored_machine_rows(config: &Config, genesis: &Genesis) -> anyhow::Result<V
 
 async fn open_disks(config: &Config, genesis: &Genesis, own: &NodeRow) -> anyhow::Result<Arc<LocalShards>> {
     let expected = home::expected_disk_marker(config, genesis);
-    let disks = config.disks.clone();
-    // An unreadable folder is assumed to be one of these disks. Ids from the configuration come first.
-    let named = config.named_disks.iter().map(|(_, disk)| *disk);
-    let registered: Vec<_> = named.chain(own.disks.iter().map(|disk| disk.id)).collect();
-    let open = move || LocalShards::open(&disks, &registered, &expected, &StoreSettings::default());
+    let config = config.clone();
+    let own_disks: Vec<_> = own.disks.iter().map(|disk| disk.id).collect();
+    let open = move || {
+        let config = config.with_disks_as_mounted();
+        // An unreadable folder is assumed to be one of these disks. Ids from the configuration come first.
+        let mut registered: Vec<_> = config.named_disks.iter().map(|(_, disk)| *disk).collect();
+        let unnamed: Vec<_> = own_disks.into_iter().filter(|disk| !registered.contains(disk)).collect();
+        registered.extend(unnamed);
+        LocalShards::open(&config.disks, &registered, &expected, &StoreSettings::default())
+    };
     let opened = tokio::task::spawn_blocking(open).await?;
     Ok(Arc::new(opened.context("could not open the disks")?))
 }

@@ -69,13 +69,19 @@ struct Disks {
     taken: BTreeSet<Entry>,
     /// Disks that the file does not name.
     unnamed: BTreeSet<DiskId>,
-    /// Folders whose disks were still being closed when this round began.
-    closing: Vec<(PathBuf, JoinHandle<()>)>,
+    /// Disks that were still being closed when this round began.
+    closing: Vec<Closing>,
+}
+
+struct Closing {
+    disk: DiskId,
+    folder: PathBuf,
+    task: JoinHandle<()>,
 }
 
 impl Disks {
     async fn apply_config_file(&mut self, node: &Member) -> anyhow::Result<()> {
-        self.closing.retain(|(_, task)| !task.is_finished());
+        self.closing.retain(|closing| !closing.task.is_finished());
         let file = self.config.file.clone();
         let named = configured_disks(&tokio::task::spawn_blocking(move || Config::load(&file)).await??);
         // An editor may have written half of the file, so act only when two reads in a row agree.
@@ -83,7 +89,15 @@ impl Disks {
             return Ok(());
         }
         for (disk, folder) in node.local.0.disk_folders() {
-            if self.taken.iter().any(|entry| entry.0 == folder && !named.contains_key(entry)) {
+            let has_changed = self.taken.iter().any(|entry| entry.0 == folder && !named.contains_key(entry));
+            if !has_changed || self.unnamed.contains(&disk) {
+                continue;
+            }
+            let own_entry = (folder, Some(disk));
+            if named.contains_key(&own_entry) {
+                // The file had another disk's id at this folder, and was corrected.
+                self.taken.insert(own_entry);
+            } else {
                 self.unnamed.insert(disk);
                 self.closing.extend(start_closing_disk(node, disk, NOT_NAMED));
             }
@@ -99,9 +113,9 @@ impl Disks {
     }
 
     async fn open_disk(&mut self, node: &Member, entry: Entry, disk: DiskConfig) -> anyhow::Result<()> {
-        // RocksDB locks an index by its path, so the new disk would fail permanently.
-        if self.closing.iter().any(|(folder, _)| *folder == entry.0) {
-            tracing::info!(path = %entry.0.display(), "a disk waits until the one before it in its folder is closed");
+        // RocksDB locks an index by its path and by its file, so the disk would fail permanently.
+        if self.closing.iter().any(|closing| closing.folder == entry.0 || Some(closing.disk) == entry.1) {
+            tracing::info!(path = %entry.0.display(), "a disk waits until it and its folder are closed");
             return Ok(());
         }
         let disks = Arc::clone(&node.local.0);
@@ -134,18 +148,17 @@ impl Disks {
 }
 
 fn configured_disks(config: &Config) -> BTreeMap<Entry, DiskConfig> {
-    let id = |disk: &DiskConfig| config.named_disks.iter().find(|(path, _)| *path == disk.path).map(|(_, id)| *id);
-    config.disks.iter().map(|disk| ((disk.path.clone(), id(disk)), disk.clone())).collect()
+    config.disks.iter().map(|disk| ((disk.path.clone(), config.disk_id_written_at(&disk.path)), disk.clone())).collect()
 }
 
-fn start_closing_disk(node: &Member, disk: DiskId, why: &'static str) -> Option<(PathBuf, JoinHandle<()>)> {
+fn start_closing_disk(node: &Member, disk: DiskId, why: &'static str) -> Option<Closing> {
     let open = node.local.0.take_out_of_service(disk, why)?;
     // Not awaited: a disk that hangs must not block opening a disk in another folder.
     let task = tokio::spawn(async move {
         open.shutdown_and_close_files().await;
         tracing::info!(%disk, why, "a disk was closed");
     });
-    Some((node.local.0.disk_folders().remove(&disk)?, task))
+    Some(Closing { disk, folder: node.local.0.disk_folders().remove(&disk)?, task })
 }
 
 async fn keep_reporting_new_disks(node: &Node) {

@@ -202,6 +202,7 @@ impl Check<'_> {
                     self.report.unchecked.insert(disk);
                     continue;
                 };
+                let node = node.with_disks_as_mounted();
                 let path = node.named_disks.iter().find(|(_, id)| *id == disk).map_or(&node.file, |(path, _)| path);
                 let message = msg!("fsck-disk-missing", disk, node = row.id);
                 self.report.troubles.push((path.clone(), message));

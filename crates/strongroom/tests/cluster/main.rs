@@ -55,6 +55,7 @@ mod repeats;
 mod roads;
 mod rotation;
 mod sharing;
+mod shifted_disks;
 mod station;
 mod storage_nodes;
 mod takeovers;

@@ -1,4 +1,5 @@
 //! `strongroom node add-disk` and `remove-disk` change `node.toml`, and a node that runs follows the file. Both can be said again.
+//! Both also move each id and capacity in the file to the folder where that disk is mounted now.
 
 use std::fs;
 use std::io::{self, Write as _};
@@ -11,12 +12,14 @@ use strongroom_client::Failure;
 use strongroom_i18n::{fields, keys, text_file};
 use strongroom_machine::Genesis;
 use strongroom_node::config::RawDisk;
+use strongroom_node::disk_entries::HeldDisk;
 use strongroom_node::{Config, RawConfig};
 
 use strongroom_shardstore::{Disk, DiskMarker, ExpectedMarker, MarkerError};
 use strongroom_terminal::session::Globals;
 
 use strongroom_types::{DiskId, NodeId, msg, with_causes};
+use toml_edit::{DocumentMut, Item, Table};
 
 /// A node closes a disk within this time after the cluster has removed it.
 const NOTICED: Duration = Duration::from_secs(5);
@@ -66,21 +69,20 @@ pub(super) fn add(globals: &Globals, folder: &Path, file: &Path, from: Option<No
             disk
         }
     };
+    let held = config.identify_disks(None);
+    put_entries_at_their_disks(&mut raw, &held);
     if !is_named {
-        // A node does not start with one disk in two folders.
-        let is_same = |path: &&PathBuf| {
-            config.named_disks.contains(&((*path).clone(), disk))
-                || Disk::read_marker(path).is_ok_and(|found| found.disk == disk)
-        };
-        if let Some(other) = config.disks.iter().map(|other| &other.path).find(is_same) {
-            return Err(already_configured_failure(other));
-        }
         let path = canonical_folder(folder);
-        let entry = format!("\n[[disk]]\npath = {:?}\nid = \"{disk}\"\n", path.display().to_string());
-        raw.disks.push(RawDisk { path, capacity: None, id: Some(disk.to_string()) });
-        rewrite_config(file, &raw, |text| format!("{text}{entry}"))
-            .map_err(Failure::file_error_mapper("write", file))?;
+        match held.iter().position(|other| other.id == Some(disk)) {
+            // A node does not start with one disk in two folders.
+            Some(index) if Disk::read_marker(&config.disks[index].path).is_ok_and(|found| found.disk == disk) => {
+                return Err(already_configured_failure(&config.disks[index].path));
+            }
+            Some(index) => raw.disks[index].path = path,
+            None => raw.disks.push(RawDisk { path, capacity: None, id: Some(disk.to_string()) }),
+        }
     }
+    rewrite_config(file, &raw, str::to_owned).map_err(Failure::file_error_mapper("write", file))?;
     globals.output().print_fields(fields![disk, file])
 }
 
@@ -92,6 +94,7 @@ pub(super) fn remove(globals: &Globals, folder: &Path, file: &Path, has_failed: 
     }
     let (mut raw, config) = load_config(file)?;
     if let Some(index) = find_disk_index(&config, folder) {
+        put_entries_at_their_disks(&mut raw, &config.identify_disks(Some(index)));
         raw.disks.remove(index);
         rewrite_config(file, &raw, |text| config_text_without_disk(text, index))
             .map_err(Failure::file_error_mapper("write", file))?;
@@ -110,6 +113,14 @@ pub(super) fn remove(globals: &Globals, folder: &Path, file: &Path, has_failed: 
 fn load_config(file: &Path) -> Result<(RawConfig, Config), Failure> {
     let loaded = RawConfig::read_unvalidated(file).and_then(|raw| Ok((raw.clone(), raw.into_validated_config(file)?)));
     loaded.map_err(|error| Failure::from_operation_and_cause(msg!("node-config-unreadable"), with_causes!(error)))
+}
+
+fn put_entries_at_their_disks(raw: &mut RawConfig, held: &[HeldDisk]) {
+    let written = raw.disks.clone();
+    for (entry, held) in raw.disks.iter_mut().zip(held) {
+        entry.capacity.clone_from(&written[held.entry_index].capacity);
+        entry.id = held.id.map(|id| id.to_string());
+    }
 }
 
 /// Two such disks would count the same room twice, and go together when one is unmounted or emptied.
@@ -164,15 +175,40 @@ fn config_text_without_disk(text: &str, index: usize) -> String {
     text.split_inclusive('\n').filter(stays).collect()
 }
 
+/// The text with these values in its `[[disk]]` tables, and further tables where it has too few. Comments stay.
+fn config_text_with_disks(text: &str, disks: &[RawDisk]) -> Option<String> {
+    let mut document: DocumentMut = text.parse().ok()?;
+    let tables = document.entry("disk").or_insert_with(toml_edit::array).as_array_of_tables_mut()?;
+    for _ in tables.len()..disks.len() {
+        tables.push(Table::new());
+    }
+    for (table, disk) in tables.iter_mut().zip(disks) {
+        for (key, wanted) in
+            [("path", disk.path.to_str()), ("capacity", disk.capacity.as_deref()), ("id", disk.id.as_deref())]
+        {
+            match wanted {
+                _ if table.get(key).and_then(Item::as_str) == wanted => {}
+                Some(wanted) => table[key] = toml_edit::value(wanted),
+                None => drop(table.remove(key)),
+            }
+        }
+    }
+    Some(document.to_string())
+}
+
 /// Makes the file say `wanted`, whole or not at all, with its owner and mode. It keeps its comments where `edit` comes to the same.
 fn rewrite_config(file: &Path, wanted: &RawConfig, edit: impl FnOnce(&str) -> String) -> io::Result<()> {
     let file = file.canonicalize()?;
-    let edited = edit(&text_file::read_normalised_toml_text(&file)?);
+    let text = text_file::read_normalised_toml_text(&file)?;
+    let says_wanted = |text: &str| toml::from_str::<RawConfig>(text).is_ok_and(|found| found == *wanted);
+    if says_wanted(&text) {
+        return Ok(());
+    }
+    let edited = config_text_with_disks(&edit(&text), &wanted.disks).filter(|edited| says_wanted(edited));
     let before = fs::metadata(&file)?;
-    let is_right = toml::from_str::<RawConfig>(&edited).is_ok_and(|found| found == *wanted);
     let folder = file.parent().unwrap_or_else(|| Path::new("/"));
     let mut draft = tempfile::NamedTempFile::new_in(folder)?;
-    draft.write_all(if is_right { edited } else { wanted.to_toml() }.as_bytes())?;
+    draft.write_all(edited.unwrap_or_else(|| wanted.to_toml()).as_bytes())?;
     fchown(draft.as_file(), Some(before.uid()), Some(before.gid()))?;
     draft.as_file().set_permissions(before.permissions())?;
     draft.as_file().sync_all()?;
