@@ -36,13 +36,19 @@ impl Cover {
     pub(crate) fn add_samples(&mut self, time: &mut u64, units_per_second: u64, count: u64, each: u64) -> Option<()> {
         let from = std::mem::replace(time, time.saturating_add(count.saturating_mul(each)));
         let at = |units| units_to_ms(units, units_per_second);
-        if at(each)? <= PAUSE_MS_MIN {
+        let each_ms = at(each)?;
+        if each_ms <= PAUSE_MS_MIN {
             return if count == 0 { Some(()) } else { self.add_span(at(from)?, at(*time)?) };
         }
-        (0..count).try_for_each(|sample| {
+        let mut sample = 0;
+        while sample < count {
             let moment = at(from.checked_add(sample.checked_mul(each)?)?)?;
-            self.add_span(moment, moment)
-        })
+            self.add_span(moment, moment)?;
+            // Samples within the last span add nothing. They would never fill the cover, and a file can claim billions.
+            let covered_ms = self.spans.last()?.1 - moment;
+            sample += 1 + covered_ms / each_ms.saturating_add(1);
+        }
+        Some(())
     }
 
     /// Where a file begins whose header counts from 0. A later segment of a recording may keep the times of the whole, and
@@ -79,6 +85,15 @@ impl Cover {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn long_samples_within_a_span_are_passed_over_and_those_behind_it_count() {
+        let end_seconds = 11 << 50;
+        let mut cover = Cover { spans: vec![(0, 1000 * end_seconds)] };
+        assert_eq!(cover.add_samples(&mut 0, 1, (1 << 50) + 3, 11), Some(()));
+        let [next, last] = [11, 22].map(|seconds| 1000 * (end_seconds + seconds));
+        assert_eq!(cover.spans, [(0, 1000 * end_seconds), (next, next), (last, last)]);
+    }
 
     #[test]
     fn what_lies_behind_the_last_pause_that_fits_is_not_called_recorded() {

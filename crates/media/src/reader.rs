@@ -6,11 +6,16 @@ use std::ops::Range;
 /// Bare sound has no index, so all its frames are counted: this is over four hours at 128 kbit/s.
 const BYTES_MAX: u64 = 256 << 20;
 /// A day of fragments of one second, with room to spare.
-const CALLS_MAX: u32 = 4_000_000;
+const CALLS_MAX: u64 = 4_000_000;
+/// Parts of a file can claim to overlap, so a small file gets a small budget, which is at least this.
+const BYTES_MIN: u64 = 4 << 20;
+const CALLS_MIN: u64 = 1 << 16;
+/// How often a parser may read its whole file.
+const PASSES_MAX: u64 = 8;
 /// Least that is read at once. The headers of a fragment mostly fit.
 const AHEAD_BYTES: u64 = 1024;
 /// Longest part that is in memory.
-const PART_BYTES_MAX: u64 = 8 << 20;
+pub(crate) const PART_BYTES_MAX: u64 = 8 << 20;
 
 /// Fills a buffer from an offset. It is never asked for bytes behind the end.
 pub type ReadAt<'a> = dyn FnMut(u64, &mut [u8]) -> io::Result<()> + 'a;
@@ -21,7 +26,7 @@ pub(crate) struct Reader<'a, 'b> {
     /// Whether parsers are to leave out what only the search for pauses needs.
     pub(crate) skips_middle: bool,
     spent_bytes: u64,
-    calls: u32,
+    calls: u64,
     /// The last small part, and its offset.
     ahead: (u64, Vec<u8>),
     /// Whether a read failed or passed the budget. All later ones fail too.
@@ -47,7 +52,7 @@ impl<'a, 'b> Reader<'a, 'b> {
         let rest = self.size_bytes.checked_sub(offset)?;
         let count = count.min(rest).min(PART_BYTES_MAX);
         self.calls = self.calls.saturating_add(1);
-        self.has_failed |= self.calls > CALLS_MAX;
+        self.has_failed |= self.calls > CALLS_MAX.min(CALLS_MIN + self.size_bytes / 2);
         if count > AHEAD_BYTES {
             return self.read_unbuffered(offset, count);
         }
@@ -74,7 +79,7 @@ impl<'a, 'b> Reader<'a, 'b> {
 
     fn read_unbuffered(&mut self, offset: u64, count: u64) -> Option<Vec<u8>> {
         self.spent_bytes = self.spent_bytes.saturating_add(count);
-        self.has_failed |= self.spent_bytes > BYTES_MAX;
+        self.has_failed |= self.spent_bytes > BYTES_MAX.min(self.size_bytes.saturating_mul(PASSES_MAX).max(BYTES_MIN));
         if self.has_failed {
             return None;
         }
