@@ -181,7 +181,7 @@ fn classify_file(path: &Path, within: &str, size_bytes: u64) -> Kind {
     }
 }
 
-/// With whether every read succeeded.
+/// With whether every read succeeded, and the parser came to its end.
 fn probe_content((file, key): (&File, Option<&Key>), size_bytes: u64) -> (Content, bool) {
     let mut is_read = true;
     let content = strongroom_media::probe_content(size_bytes, &mut |offset, buffer| {
@@ -189,7 +189,7 @@ fn probe_content((file, key): (&File, Option<&Key>), size_bytes: u64) -> (Conten
         key.iter().for_each(|key| key.apply_keystream(offset, buffer));
         Ok(())
     });
-    (content, is_read)
+    content.map_or_else(|_| (Content::default(), false), |content| (content, is_read))
 }
 
 fn append_folder_entries(folder: &Path, inside: &mut Vec<PathBuf>) -> io::Result<()> {

@@ -23,7 +23,7 @@ use tokio::sync::Semaphore;
 
 use register::{Existing, Headings};
 pub use register::{Register, UnknownWords};
-pub use sheet::is_panic_confined;
+pub use sheet::{INDEX_PARSER, REGISTER_PARSER};
 pub use table::{ColumnChoices, Layout, WordMeanings};
 
 const LOOKUPS_AT_ONCE: usize = 16;

@@ -2,9 +2,11 @@
 //! Excel 2003 XML or CSV.
 //!
 //! What a spreadsheet has damaged is marked, and never guessed. A file that is cut short or beyond the limits is refused whole.
+//! The parsers are private, and run only in a [`confined`] worker.
 
 mod biff;
 mod cell;
+mod confined;
 mod content;
 mod css;
 mod grid;
@@ -20,24 +22,22 @@ mod xlsx;
 mod xml;
 
 use std::collections::BTreeMap;
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::time::Duration;
 
 use encoding_rs::Encoding;
+use minicbor::{Decode, Encode};
+use strongroom_host::worker::Parser;
 use strongroom_i18n::text_file;
 use strongroom_types::{Message, msg};
 
 pub(crate) use cell::Cell;
+pub(crate) use confined::for_each_row;
+pub use confined::{INDEX_PARSER, REGISTER_PARSER};
 use grid::Grid;
 
 const COLUMNS_MAX: u32 = 100;
 const SHEETS_MAX: usize = 100;
 /// A file names its encoding and its kind within so many bytes.
 const HEAD_BYTES: usize = 4096;
-
-thread_local! {
-    static IS_READING: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
-}
 
 /// How large a kind of file may be.
 #[derive(Clone, Copy)]
@@ -46,35 +46,41 @@ pub(crate) struct Limits {
     unpacked_bytes: u64,
     /// Of all cells. Many can name one shared text, or be merged with one.
     text_bytes: usize,
-    reading: Duration,
+    parser: &'static Parser,
 }
 
 impl Limits {
     /// A register of 10,000 rows takes a fraction of a second.
     pub(crate) const REGISTER: Self =
-        Self { rows: 10_000, unpacked_bytes: 64 << 20, text_bytes: 32 << 20, reading: Duration::from_secs(20) };
+        Self { rows: 10_000, unpacked_bytes: 64 << 20, text_bytes: 32 << 20, parser: &REGISTER_PARSER };
     /// The index of an old store, with as many rows as a sheet can have.
     pub(crate) const INDEX: Self =
-        Self { rows: 1 << 20, unpacked_bytes: 2 << 30, text_bytes: 512 << 20, reading: Duration::from_secs(1800) };
+        Self { rows: 1 << 20, unpacked_bytes: 2 << 30, text_bytes: 512 << 20, parser: &INDEX_PARSER };
 }
 
 /// The cells that are not empty, by column.
 pub(crate) type Cells = BTreeMap<u32, Cell>;
 
-#[derive(Default)]
+#[derive(Default, Encode, Decode)]
 pub(crate) struct Row {
+    #[n(0)]
     pub(crate) cells: Cells,
     /// The targets of hyperlinks, by column.
+    #[n(1)]
     pub(crate) links: BTreeMap<u32, String>,
+    #[n(2)]
     pub(crate) width: Width,
 }
 
 /// How many cells a line of CSV has, with the empty ones. Other formats cannot split a cell, and leave it at 0.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Default, Encode, Decode)]
 pub(crate) struct Width {
+    #[n(0)]
     count: usize,
     /// Whether its separator at the end is only the habit of its file.
+    #[n(1)]
     is_padded: bool,
+    #[n(2)]
     may_be_split: bool,
 }
 
@@ -86,18 +92,11 @@ pub(crate) struct Sheet {
 }
 
 /// Why a file is not read, and the remedy.
-#[derive(Debug)]
-pub(crate) struct Unread(pub(crate) Message, pub(crate) Option<Message>);
+#[derive(Debug, Encode, Decode)]
+pub(crate) struct Unread(#[n(0)] pub(crate) Message, #[n(1)] pub(crate) Option<Message>);
 
 /// Takes a row with the name of its sheet and its number.
 pub(crate) type Each<'a> = &'a mut dyn FnMut(&str, u32, Row);
-
-/// Whether a panic on this thread only fails the reading of a file. If so, the panic hook must not end the process:
-/// the library for workbooks panics at some damaged records.
-#[must_use]
-pub fn is_panic_confined() -> bool {
-    IS_READING.get()
-}
 
 /// The sheets of a register that are shown and not empty.
 pub(crate) fn read_register_sheets(file: &[u8]) -> Result<Vec<Sheet>, Unread> {
@@ -113,23 +112,11 @@ pub(crate) fn read_register_sheets(file: &[u8]) -> Result<Vec<Sheet>, Unread> {
     Ok(sheets)
 }
 
-/// Shows each row that is not empty, without keeping it. After an error, the rows so far must not be used.
-pub(crate) fn for_each_row(file: &[u8], limits: Limits, each: Each<'_>) -> Result<(), Unread> {
-    // A panic of the caller is no fault of the file.
-    let mut outside = |sheet: &str, number, row| {
-        IS_READING.set(false);
-        each(sheet, number, row);
-        IS_READING.set(true);
-    };
-    let mut grid = Grid::new(limits, &mut outside);
-    IS_READING.set(true);
-    let ended =
-        catch_unwind(AssertUnwindSafe(|| detect_format_and_read(file, &mut grid).and_then(|()| grid.end_row())));
-    match (ended, IS_READING.replace(false)) {
-        (Ok(read), _) => read,
-        (Err(_), true) => Err(Unread::damaged()),
-        (Err(panic), false) => std::panic::resume_unwind(panic),
-    }
+/// Runs the parsers on this thread, which only a worker may do.
+fn parse_rows(file: &[u8], limits: Limits, each: Each<'_>) -> Result<(), Unread> {
+    let mut grid = Grid::new(limits, each);
+    detect_format_and_read(file, &mut grid)?;
+    grid.end_row()
 }
 
 fn detect_format_and_read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {

@@ -38,14 +38,6 @@ pub fn dry_run(
     Ok(ended.unwrap_or_else(|Panicked(error)| Some(internal_refusal(std::io::Error::other(error)))))
 }
 
-/// Runs a parser of somebody's file. None if it panics: a sender would repeat that file at one node after another.
-pub fn run_parser_catching_panic<T>(parser: impl FnOnce() -> T) -> Option<T> {
-    CONFINED.set(true);
-    let ended = catch_unwind(AssertUnwindSafe(parser));
-    CONFINED.set(false);
-    ended.ok()
-}
-
 /// The message of a panic in the rules.
 pub(crate) struct Panicked(pub(crate) String);
 

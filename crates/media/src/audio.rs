@@ -22,6 +22,10 @@ struct Frame {
 /// Reads the header of a frame.
 type FrameOf = fn(&[u8]) -> Option<Frame>;
 
+pub(crate) fn has_signature(head: &[u8]) -> bool {
+    head.starts_with(b"#!AMR") || head.starts_with(b"ID3") || matches!(head, [0xff, 0xe0..=0xff, ..])
+}
+
 pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
     let (container, mut at, frame_of): (_, u64, FrameOf) = if head.starts_with(b"#!AMR\n") {
         ("amr", 6, |bytes| parse_amr_frame(bytes, "amr_nb", [12, 13, 15, 17, 19, 20, 26, 31, 5, 0]))
@@ -63,7 +67,7 @@ pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, conte
     if frames < FRAMES_MIN && container != "amr" {
         return None;
     }
-    content.container = container;
+    content.container = container.to_owned();
     content.add_track(MediaType::Audio, codec, None);
     content.length_ms = match units_to_ms(samples, samples_per_second) {
         Some(length_ms) if reader.size_bytes - at <= TRAILER_BYTES_MAX => Some(length_ms),

@@ -80,7 +80,7 @@ mod tests {
 
     #[test]
     fn the_senders_word_stays_and_what_nothing_tells_stays_unknown() {
-        let film = Content { container: "mp4", length_ms: Some(600_000), ..Content::default() };
+        let film = Content { container: "mp4".into(), length_ms: Some(600_000), ..Content::default() };
         let named = "VID_20260105083000.mp4";
         let plain = "MOV0001.mp4";
         let nine = beijing_time("09:00");

@@ -1,42 +1,58 @@
 //! Facts from the content of a file.
 
+use minicbor::{Decode, Encode};
 use strongroom_types::MediaType;
 use strongroom_types::media_facts::{CODECS_MAX, Pause, Position};
 
 use crate::EmbeddedTime;
 
 /// Facts from the content of a file. Empty fields are unknown.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Content {
+    #[n(0)]
     pub media_type: Option<MediaType>,
     /// Such as `mp4`.
-    pub container: &'static str,
+    #[n(1)]
+    pub container: String,
     /// Of each track, in ffmpeg's names where we know them.
+    #[n(2)]
     pub codecs: Vec<String>,
     /// Those of picture and of sound, in the file's order.
+    #[n(3)]
     pub tracks: Vec<Track>,
+    #[n(4)]
     pub length_ms: Option<u64>,
     /// They are part of the length.
+    #[n(5)]
     pub pauses: Vec<Pause>,
     /// Whether it may have more of them.
+    #[n(6)]
     pub may_hide_pauses: bool,
     /// Width and height as stored, before any rotation.
+    #[n(7)]
     pub picture: Option<(u32, u32)>,
+    #[n(8)]
     pub start: Option<EmbeddedTime>,
     /// The time of day of the first frame, by a timecode track.
+    #[n(9)]
     pub timecode_ms: Option<u32>,
+    #[n(10)]
     pub position: Option<Position>,
     /// Whether it ends before its headers say so, or lacks its index.
+    #[n(11)]
     pub is_unfinished: bool,
 }
 
 /// A track of picture or of sound, whether or not anything decodes it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct Track {
+    #[n(0)]
     pub media_type: MediaType,
     /// As in [`Content::codecs`].
+    #[n(1)]
     pub codec: String,
     /// The PID in a transport stream, the stream id in a program stream, or the track id in MP4.
+    #[n(2)]
     pub id: Option<u64>,
 }
 

@@ -145,7 +145,7 @@ pub fn decide_file_facts(entry: &Entry<'_>, content: &Content, typed: &TypedValu
             _ => Source::Typed,
         },
         type_source,
-        container: content.container.to_owned(),
+        container: content.container.clone(),
         codecs: content.codecs.clone(),
         picture: content.picture,
         position: content.position,
@@ -214,7 +214,7 @@ mod tests {
     fn each_fact_has_its_best_source_and_a_disagreement_is_a_finding() {
         let film = |start| Content {
             media_type: Some(MediaType::Video),
-            container: "mp4",
+            container: "mp4".into(),
             length_ms: Some(600_000),
             start,
             ..Content::default()

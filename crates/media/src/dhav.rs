@@ -28,11 +28,13 @@ struct Frame<'a> {
     end: usize,
 }
 
-pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
-    if !head.starts_with(MAGIC) && !head.starts_with(b"DAHUA") {
-        return None;
-    }
-    (content.container, content.media_type) = ("dhav", Some(MediaType::Video));
+pub(crate) fn has_signature(head: &[u8]) -> bool {
+    head.starts_with(MAGIC) || head.starts_with(b"DAHUA")
+}
+
+pub(crate) fn read_content_facts(_: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+    content.container = "dhav".to_owned();
+    content.media_type = Some(MediaType::Video);
     let mut last_offset = 0;
     timeline::build_by_sampling_stream(reader, WRAP, &mut |offset, bytes| {
         let mut frames = parse_frames(bytes);

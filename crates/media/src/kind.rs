@@ -96,7 +96,7 @@ mod tests {
             ("index.dat", 100, "", Kind::Other),
         ] {
             assert_eq!(
-                classify_file(path, size_bytes, &Content { container, ..Content::default() }),
+                classify_file(path, size_bytes, &Content { container: container.into(), ..Content::default() }),
                 expected,
                 "{path}"
             );

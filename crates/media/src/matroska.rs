@@ -31,11 +31,13 @@ const EPOCH: UnixMillis = UnixMillis(978_307_200_000);
 /// Writers put `Info` and `Tracks` before the first picture.
 const HEADERS_BYTES: u64 = 256 << 10;
 
-pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
-    if !head.starts_with(b"\x1a\x45\xdf\xa3") {
-        return None;
-    }
-    (content.container, content.is_unfinished) = ("matroska", true);
+pub(crate) fn has_signature(head: &[u8]) -> bool {
+    head.starts_with(b"\x1a\x45\xdf\xa3")
+}
+
+pub(crate) fn read_content_facts(_: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+    content.container = "matroska".to_owned();
+    content.is_unfinished = true;
     let headers = reader.read(0, HEADERS_BYTES)?;
     let segment = parse_elements(&headers).find(|element| element.id == SEGMENT)?;
     content.is_unfinished = segment.end > reader.size_bytes;

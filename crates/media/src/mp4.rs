@@ -41,12 +41,13 @@ struct Track {
     to: u64,
 }
 
+pub(crate) fn has_signature(head: &[u8]) -> bool {
+    matches!(head.get(4..8), Some(b"ftyp" | b"moov" | b"mdat" | b"wide"))
+}
+
 pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
-    if !matches!(head.get(4..8)?, b"ftyp" | b"moov" | b"mdat" | b"wide") {
-        return None;
-    }
     let brand = if head[4] == b'f' { head.get(8..12) } else { None };
-    content.container = if brand.is_none_or(|brand| brand == b"qt  ") { "mov" } else { "mp4" };
+    content.container = if brand.is_none_or(|brand| brand == b"qt  ") { "mov" } else { "mp4" }.to_owned();
     let mut at = 0;
     let mut moov = None;
     let mut meta = None;

@@ -64,11 +64,15 @@ struct Packet<'a> {
     payload: &'a [u8],
 }
 
-pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
-    let stride = transport_packet_size(head);
+pub(crate) fn has_signature(head: &[u8]) -> bool {
     // One make puts a header of its own before the stream.
     let is_program = [0, 40].iter().any(|at| head.get(*at..).is_some_and(|rest| rest.starts_with(b"\0\0\x01\xba")));
-    content.container = if stride.is_some() { "mpegts" } else { is_program.then_some("mpeg")? };
+    is_program || transport_packet_size(head).is_some()
+}
+
+pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+    let stride = transport_packet_size(head);
+    content.container = if stride.is_some() { "mpegts" } else { "mpeg" }.to_owned();
     content.is_unfinished = stride.and_then(|stride| is_last_packet_truncated(reader, stride)).unwrap_or(false);
 
     let mut types = Types::new();

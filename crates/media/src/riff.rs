@@ -19,16 +19,18 @@ struct Chunk {
     end: u64,
 }
 
+pub(crate) fn has_signature(head: &[u8]) -> bool {
+    head.starts_with(b"RIFF") && matches!(head.get(8..12), Some(b"WAVE" | b"AVI "))
+}
+
 pub(crate) fn read_content_facts(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
-    match (head.get(..4)?, head.get(8..12)?) {
-        (b"RIFF", b"WAVE") => read_wav(reader, content),
-        (b"RIFF", b"AVI ") => read_avi(reader, content),
-        _ => None,
-    }
+    if head.get(8..12)? == b"WAVE" { read_wav(reader, content) } else { read_avi(reader, content) }
 }
 
 fn read_wav(reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
-    (content.container, content.media_type, content.is_unfinished) = ("wav", Some(MediaType::Audio), true);
+    content.container = "wav".to_owned();
+    content.media_type = Some(MediaType::Audio);
+    content.is_unfinished = true;
     let inside = read_chunk_headers(reader, 12, u64::MAX);
     let format = read_chunk_body(reader, &inside, b"fmt ")?;
     let codec = audio_codec_name(&format)?;
@@ -53,7 +55,7 @@ fn read_wav(reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
 }
 
 fn read_avi(reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
-    content.container = "avi";
+    content.container = "avi".to_owned();
     // Above 1 GiB, further lists follow the first.
     let parts = read_chunk_headers(reader, 0, u64::MAX);
     let is_cut =

@@ -1,20 +1,25 @@
 //! Times as cameras write them: mostly without a zone, and often wrongly called UTC.
 
 use jiff::civil::DateTime;
+use minicbor::{Decode, Encode};
 pub(crate) use strongroom_types::time::{CHINA_MS, DAY_MS};
 use strongroom_types::{CHINA, UnixMillis};
 
 /// A time in the content of a file.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum EmbeddedTime {
     /// It names its zone, or the format means the local time.
-    Certain(UnixMillis),
+    #[n(0)]
+    Certain(#[n(0)] UnixMillis),
     /// The format means UTC. Phones keep to that, while most cameras write their local time.
-    NominalUtc(UnixMillis),
+    #[n(1)]
+    NominalUtc(#[n(0)] UnixMillis),
     /// It is certain, and that of the first frame.
-    Start(UnixMillis),
+    #[n(2)]
+    Start(#[n(0)] UnixMillis),
     /// It is certain, and was taken when the index was written, as Android does.
-    End(UnixMillis),
+    #[n(3)]
+    End(#[n(0)] UnixMillis),
 }
 
 impl EmbeddedTime {

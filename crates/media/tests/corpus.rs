@@ -109,7 +109,7 @@ fn find_probe_mismatches(
     (media_type, codecs): (MediaType, &str),
 ) -> Vec<String> {
     let (content, mut faults) = (probe_bytes(bytes), Vec::new());
-    let is_bare = ["mp3", "aac", "amr"].contains(&content.container);
+    let is_bare = ["mp3", "aac", "amr"].contains(&&*content.container);
     let off = duration_error_seconds(&content, ffprobe_duration_seconds(&folder.join(name), is_bare));
     let has_size =
         media_type == MediaType::Video && !(content.container.starts_with("mpeg") && codecs.starts_with("hevc"));
@@ -251,7 +251,8 @@ fn of_a_large_film_little_is_read() {
             read_bytes += buffer.len();
             buffer.copy_from_slice(&bytes[usize::try_from(offset).expect("small")..][..buffer.len()]);
             Ok(())
-        });
+        })
+        .expect("is read");
         assert!(duration_error_seconds(&content, 20.0).is_some_and(|off| off.abs() < 0.1), "{name}: {content:?}");
         assert!(bytes.len() > 20 << 20 && read_bytes < 6 << 20, "{name}: {read_bytes} of {}", bytes.len());
         let mut blocks = std::collections::BTreeSet::new();
@@ -259,7 +260,8 @@ fn of_a_large_film_little_is_read() {
             blocks.extend(offset >> 18..=(offset + buffer.len() as u64) >> 18);
             buffer.copy_from_slice(&bytes[usize::try_from(offset).expect("small")..][..buffer.len()]);
             Ok(())
-        });
+        })
+        .expect("is read");
         // Fragments that do not state their times are all read.
         let may_hide_pauses = !["a.mp4", "e.ismv"].contains(&name);
         assert_eq!(quick, Content { may_hide_pauses, ..content.clone() }, "{name}");
@@ -295,13 +297,17 @@ fn the_start_and_the_place_are_read_and_a_failing_card_makes_them_unknown() {
     assert_eq!((turned.picture, turned.length_ms), (Some((96, 64)), Some(1000)));
 
     assert!(probe_bytes(&[0; 9000]).is_unfinished, "its room was reserved and never written");
-    let bytes = fs::read(plain).expect("reads");
+    // A worker gets the first block at once, so the index must lie behind that.
+    let plain = fs::read(plain).expect("reads");
+    let (first_box, rest) = plain.split_at(plain[3].into());
+    let bytes = [first_box, b"\0\x01\0\x08free", &[0; 1 << 16], rest].concat();
+    assert_eq!(probe_bytes(&bytes).length_ms, Some(1000));
     let failing = probe_content(bytes.len() as u64, &mut |offset, buffer| {
         (offset == 0)
             .then(|| buffer.copy_from_slice(&bytes[..buffer.len()]))
             .ok_or_else(|| std::io::ErrorKind::Other.into())
     });
-    assert_eq!(failing, Content { container: "mp4", ..Content::default() });
+    assert_eq!(failing.expect("is read"), Content { container: "mp4".into(), ..Content::default() });
 
     let photo = with_exif(&generate_with_ffmpeg(folder.path(), "a.jpg", "-f lavfi -i testsrc=s=96x64 -frames:v 1"));
     if let Some(kept) = std::env::var_os("CORPUS_TO") {

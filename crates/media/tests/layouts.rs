@@ -99,7 +99,8 @@ fn the_ends_of_a_layout_tell_as_much_and_little_is_read() {
             read_bytes += buffer.len();
             buffer.copy_from_slice(&bytes[usize::try_from(offset).expect("small")..][..buffer.len()]);
             Ok(())
-        });
+        })
+        .expect("is read");
         assert_eq!(Content { may_hide_pauses: false, ..quick }, probe_bytes(bytes), "{name}");
         assert!(read_bytes < 2 << 20, "{name}: {read_bytes}");
     }

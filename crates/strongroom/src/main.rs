@@ -18,6 +18,11 @@ use arguments::Arguments;
 fn main() {
     strongroom_types::message::register_embedded_catalogues(lang::CATALOGUES);
     memory::disable_huge_pages();
+    strongroom_host::worker::serve_or_enable_processes(&[
+        &strongroom_media::PARSER,
+        &strongroom_import::REGISTER_PARSER,
+        &strongroom_import::INDEX_PARSER,
+    ]);
     memory::reexec_for_fast_memcpy_on_amd();
     memory::set_mimalloc_purge_delay();
     memory::limit_glibc_arenas();
@@ -56,10 +61,6 @@ fn main() {
 fn install_abort_panic_hook() {
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
-        // The reader of spreadsheets reports the file as damaged.
-        if strongroom_import::is_panic_confined() {
-            return;
-        }
         report(panic);
         if !strongroom_machine::confined::is_confined() {
             std::process::abort();

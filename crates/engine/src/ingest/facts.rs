@@ -3,7 +3,9 @@
 //!
 //! It runs before the seal, so that the receipt has the facts. It never fails an upload: what it cannot read stays unknown.
 
+use std::collections::VecDeque;
 use std::io;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use strongroom_codec::seal::ItemKey;
@@ -11,16 +13,12 @@ use strongroom_custody::{
     ingest::upload::{CommitProgress, UPLOADS},
     item::Description,
 };
-use strongroom_machine::{confined, error::internal_refusal};
-use strongroom_media::{Content, FileDescription, SentFile};
+use strongroom_machine::error::internal_refusal;
+use strongroom_media::{Content, FileDescription, SentFile, needs_parser};
 use strongroom_types::{ChunkIndex, Refusal, limits};
 use tokio::sync::{mpsc, oneshot};
 
-use crate::{
-    permits::Caller,
-    read::Original,
-    system::{Engine, run_blocking_if_large},
-};
+use crate::{permits::Caller, read::Original, system::Engine};
 
 /// A stream keeps so much of its file's beginning. A file of no known format is then not read back at all.
 pub(super) const HEAD_BYTES: usize = 64 << 10;
@@ -28,11 +26,13 @@ pub(super) const HEAD_BYTES: usize = 64 << 10;
 const WHOLE_BYTES_MAX: u64 = 32 << 20;
 /// The sender waits for these reads.
 const CHUNKS_MAX: usize = 24;
+/// A batch hands its worker on after so long, so that other callers get their turn.
+const TURN: Duration = Duration::from_millis(50);
 const CHUNK_BYTES: u64 = limits::CHUNK_BYTES as u64;
 
 type ChunkRequest = (ChunkIndex, oneshot::Sender<Bytes>);
 
-/// A file's bytes for a parser on a blocking thread. It holds two chunks, because the search for a stream's pauses goes to
+/// A file's bytes for a parser, read on a blocking thread. It holds two chunks, because the search for a stream's pauses goes to
 /// and fro across the border between them.
 struct Chunks {
     /// Each with its offset in the file, the newer first.
@@ -40,22 +40,42 @@ struct Chunks {
     requests: mpsc::Sender<ChunkRequest>,
 }
 
-/// Completes the description of an original that came in one call.
-pub(super) async fn complete_small_description(about: &mut Description, data: &Bytes) {
-    if !lacks_file_facts(about) {
-        return;
-    }
-    let size_bytes = data.len() as u64;
-    let chunks = Chunks::new(data.clone(), mpsc::channel(1).0);
-    let content = run_blocking_if_large(data.len(), move || chunks.probe_media(size_bytes)).await;
-    if let Some(read) = content.and_then(|content| {
-        strongroom_media::complete_description(&sent_file_from_description(about), size_bytes, &content)
-    }) {
-        about.fill_from_file(read);
-    }
-}
-
 impl Engine {
+    /// Completes the descriptions of originals that came in one call. Those that need a parser share a blocking thread.
+    pub(super) async fn complete_small_descriptions(&self, caller: Caller, files: Vec<(&mut Description, &Bytes)>) {
+        let (parsed, plain): (Vec<_>, Vec<_>) =
+            files.into_iter().filter(|(about, _)| lacks_file_facts(about)).partition(|(_, data)| needs_parser(data));
+        let waiting = parsed.iter().map(|(_, data)| (*data).clone()).collect();
+        let mut contents = self.probe_in_turns(caller, waiting).await;
+        contents.extend(plain.iter().map(|(_, data)| probe_whole_file((*data).clone())));
+        for ((about, data), content) in parsed.into_iter().chain(plain).zip(contents) {
+            let sent = sent_file_from_description(about);
+            if let Some(read) = strongroom_media::complete_description(&sent, data.len() as u64, &content) {
+                about.fill_from_file(read);
+            }
+        }
+    }
+
+    async fn probe_in_turns(&self, caller: Caller, mut waiting: VecDeque<Bytes>) -> Vec<Content> {
+        let mut contents = Vec::new();
+        while !waiting.is_empty() {
+            let permit = self.parsers.acquire(caller).await;
+            let turn = tokio::task::spawn_blocking(move || {
+                let _permit = permit;
+                let began = Instant::now();
+                while let Some(data) = waiting.pop_front() {
+                    contents.push(probe_whole_file(data));
+                    if began.elapsed() > TURN {
+                        break;
+                    }
+                }
+                (waiting, contents)
+            });
+            (waiting, contents) = turn.await.expect("a parser's panic stays in its worker");
+        }
+        contents
+    }
+
     /// The complete description of an upload whose last step is durable, and about to be committed. `head` may be empty.
     pub(super) async fn completed_description(
         &self,
@@ -70,8 +90,13 @@ impl Engine {
             .ok()??;
 
         let (requests, mut wanted) = mpsc::channel(1);
+        let may_need_parser = head.is_empty() || needs_parser(&head);
+        let permit = if may_need_parser { Some(self.parsers.acquire(caller).await) } else { None };
         let chunks = Chunks::new(head, requests);
-        let parser = tokio::task::spawn_blocking(move || chunks.probe_media(size_bytes));
+        let parser = tokio::task::spawn_blocking(move || {
+            let _permit = permit;
+            chunks.probe_media(size_bytes)
+        });
         for _ in 0..CHUNKS_MAX {
             let Some((index, answer)) = wanted.recv().await else { break };
             let _permit = self.chunks.acquire(caller).await;
@@ -82,7 +107,7 @@ impl Engine {
         }
         // A parser that still asks now gets an error, and leaves the length unknown.
         drop(wanted);
-        strongroom_media::complete_description(&sent_file_from_description(&about), size_bytes, &parser.await.ok()??)
+        strongroom_media::complete_description(&sent_file_from_description(&about), size_bytes, &parser.await.ok()?)
     }
 
     /// None if there is nothing to complete.
@@ -105,13 +130,14 @@ impl Chunks {
         Self { held: [(0, head), (0, Bytes::new())], requests }
     }
 
-    fn probe_media(mut self, size_bytes: u64) -> Option<Content> {
+    /// The content of a file whose parser was stopped is unknown.
+    fn probe_media(mut self, size_bytes: u64) -> Content {
         let probe = if size_bytes <= WHOLE_BYTES_MAX {
             strongroom_media::probe_content
         } else {
             strongroom_media::probe_skipping_middle
         };
-        confined::run_parser_catching_panic(|| probe(size_bytes, &mut |offset, buffer| self.read_at(offset, buffer)))
+        probe(size_bytes, &mut |offset, buffer| self.read_at(offset, buffer)).unwrap_or_default()
     }
 
     fn read_at(&mut self, mut offset: u64, mut buffer: &mut [u8]) -> io::Result<()> {
@@ -142,6 +168,11 @@ impl Chunks {
         self.held.swap(0, 1);
         Some(())
     }
+}
+
+fn probe_whole_file(data: Bytes) -> Content {
+    let size_bytes = data.len() as u64;
+    Chunks::new(data, mpsc::channel(1).0).probe_media(size_bytes)
 }
 
 /// Papers and derived items have no times of their own.

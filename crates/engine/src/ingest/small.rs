@@ -135,7 +135,7 @@ impl Engine {
         if authorize(&*self.catalog.read_here()?, actor).is_err() {
             authorize(&*self.catalog.read().await?, actor)?;
         }
-        let drafts = self.make_drafts(originals).await?;
+        let drafts = self.make_drafts(actor, originals).await?;
         let ids: Vec<_> = drafts.iter().map(|draft| draft.seal.open.item).collect();
         // A stale "new" costs at most some shards, because `apply` decides again. Any other answer must be current.
         let mut foreseen = self.dry_run_drafts(&*self.catalog.read_here()?, actor, &drafts)?;
@@ -188,13 +188,12 @@ impl Engine {
         Ok(join_all(endings).await)
     }
 
-    async fn make_drafts(&self, originals: &[SmallOriginal]) -> Result<Vec<Draft>, Refusal> {
+    async fn make_drafts(&self, actor: &Actor, originals: &[SmallOriginal]) -> Result<Vec<Draft>, Refusal> {
         let items: Vec<_> = originals.iter().map(|_| ItemId::new(self.system.random_bytes())).collect();
         let keys = self.catalog.new_item_keys(&items).await?;
         let mut drafts = Vec::new();
         for ((original, item), (key, wrapped)) in originals.iter().zip(items).zip(keys) {
-            let mut open = self.build_open_command(item, original.offered.clone(), &wrapped);
-            super::facts::complete_small_description(&mut open.description, &original.bytes.data).await;
+            let open = self.build_open_command(item, original.offered.clone(), &wrapped);
             let seal = SealOriginal { open, step: CommittedChunks { runs: Vec::new() }, end: original.bytes.end };
             drafts.push(Draft {
                 key,
@@ -203,6 +202,8 @@ impl Engine {
                 idempotency: Some(original.idempotency.clone()),
             });
         }
+        let files = drafts.iter_mut().map(|draft| (&mut draft.seal.open.description, &draft.bytes.data)).collect();
+        self.complete_small_descriptions(client_key_of(actor), files).await;
         Ok(drafts)
     }
 
@@ -324,7 +325,7 @@ impl Engine {
             return Ok(());
         }
         // Store these bytes even if an earlier copy is waiting: that copy may be lost too.
-        let mut draft = self.make_drafts(std::slice::from_ref(original)).await?.remove(0);
+        let mut draft = self.make_drafts(actor, std::slice::from_ref(original)).await?.remove(0);
         (draft.seal.open.recovers, draft.idempotency) = (Some(item), None);
         match self.store_and_seal(actor, vec![draft]).await.remove(0) {
             // The item has been recovered meanwhile.

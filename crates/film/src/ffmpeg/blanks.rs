@@ -17,7 +17,7 @@ use tokio::io::AsyncReadExt as _;
 
 use super::failure::launch_failure;
 use super::viewing::{Conversion, ProbedFile, Running};
-use super::{Offset, Track, Tracks, tracks};
+use super::{Offset, Track, Tracks, late, tracks};
 use crate::player::LocalFile;
 
 /// A shorter stretch is none, as a shorter pause is no gap.
@@ -61,8 +61,12 @@ pub async fn detect_blanks(file: LocalFile, facts: &mut MediaFacts) -> Result<()
     let file = Arc::new(file);
     let json =
         Running::start_on_local_file(&file, "ffprobe", ProbedFile::ffprobe_options()).await?.collect_output().await?;
-    let head = Arc::clone(&file).read_plain_bytes(0, tracks::HEAD_BYTES).await.map_err(launch_failure)?;
-    let probed = ProbedFile::from_tracks(Tracks::from_probe(&json, &head, &[]));
+    let mut early = Vec::new();
+    if Tracks::from_probe(&json, &[], &[]).is_mpeg() {
+        let head = Arc::clone(&file).read_plain_bytes(0, tracks::HEAD_BYTES).await.map_err(launch_failure)?;
+        early = late::parse_early_tracks(head).await?;
+    }
+    let probed = ProbedFile::from_tracks(Tracks::from_probe(&json, &early, &[]));
     let tracks = &probed.tracks;
     let film = Timeline { length_ms: tracks.length.map(|length| Offset::from_micros(length).0), pauses: &facts.pauses };
 

@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use strongroom_client::Failure;
-use strongroom_media::LateTrackSearch;
+use strongroom_media::{LateTrackSearch, Stopped};
 use strongroom_types::limits;
 use tokio::time::Instant;
 
@@ -55,9 +55,10 @@ where
         });
     }
     let head = read(0..size_bytes.min(HEAD_BYTES)).await?;
+    let early = parse_early_tracks(head.clone()).await?;
     // Our parser sees only the start of each packet, so it may miss a header. It looks for one only where ffprobe has none.
-    let awaits_header = lacks_picture_header(&Tracks::from_probe(&json, &head, &[]));
-    let mut search = LateTrackSearch::new(&head, awaits_header);
+    let awaits_header = lacks_picture_header(&Tracks::from_probe(&json, &early, &[]));
+    let mut search = scan_part(LateTrackSearch::new(awaits_header), head).await?;
     let began = Instant::now();
     while search.scanned_byte_count() < size_bytes {
         let from = search.scanned_byte_count();
@@ -66,7 +67,7 @@ where
             break;
         }
         match read(from..size_bytes.min((from + 1).next_multiple_of(limits::CHUNK_BYTES as u64))).await {
-            Ok(part) if !part.is_empty() => search.scan_part(&part),
+            Ok(part) if !part.is_empty() => search = scan_part(search, part).await?,
             Err(failure) if depth == SearchDepth::WholeFile => return Err(failure),
             // An item whose end is lost still plays up to there. Its tracks then say that more may follow.
             Ok(_) | Err(_) => break,
@@ -77,9 +78,35 @@ where
         // Without this answer the late tracks are still named, as ones that do not play.
         json = or_first(ffprobe(probing_options(within_bytes)).await, json)?;
     }
-    let mut tracks = Tracks::from_probe(&json, &head, &late);
+    let mut tracks = Tracks::from_probe(&json, &early, late);
     tracks.may_have_more = search.scanned_byte_count() < size_bytes;
     Ok(tracks)
+}
+
+/// The tracks that our own parser finds in the first part of a stream.
+pub(super) async fn parse_early_tracks(head: Vec<u8>) -> Result<Vec<strongroom_media::Track>, Failure> {
+    let probe = move || {
+        strongroom_media::probe_skipping_middle(head.len() as u64, &mut |offset, buffer| {
+            let from = usize::try_from(offset).map_err(std::io::Error::other)?;
+            buffer.copy_from_slice(&head[from..][..buffer.len()]);
+            Ok(())
+        })
+    };
+    Ok(wait_for_parser(probe).await?.tracks)
+}
+
+async fn scan_part(search: LateTrackSearch, part: Vec<u8>) -> Result<LateTrackSearch, Failure> {
+    wait_for_parser(move || search.with_next_part(&part)).await
+}
+
+/// Without our parser, sound could be decoded as the wrong codec, so a film whose parser is stopped is not played.
+async fn wait_for_parser<T: Send + 'static>(
+    job: impl FnOnce() -> Result<T, Stopped> + Send + 'static,
+) -> Result<T, Failure> {
+    let done = tokio::task::spawn_blocking(job).await.expect("a parser's panic stays in its worker");
+    done.map_err(|stopped| {
+        stopped.machine_remedy().into_iter().fold(Failure::failed(stopped.cause()), Failure::or_hint)
+    })
 }
 
 /// Whether a picture has a codec that ffmpeg decodes, and ffprobe has not met the header that gives its size.

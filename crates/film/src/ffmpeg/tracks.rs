@@ -64,8 +64,8 @@ pub struct TrackChoice {
 }
 
 impl Tracks {
-    /// From ffprobe's answer to [`ENTRIES`], the file's first [`HEAD_BYTES`], and the tracks that begin later.
-    pub(super) fn from_probe(json: &[u8], head: &[u8], late: &[LateTrack]) -> Self {
+    /// From ffprobe's answer to [`ENTRIES`], the tracks in an MPEG stream's first [`HEAD_BYTES`], and those that begin later.
+    pub(super) fn from_probe(json: &[u8], early: &[strongroom_media::Track], late: &[LateTrack]) -> Self {
         let json: Value = serde_json::from_slice(json).unwrap_or_default();
         let format = json_str_or_empty(&json["format"]["format_name"]).split(',').next().unwrap_or_default().to_owned();
         // The dates of its frames have whole seconds, and a mask must reach the last frame.
@@ -77,7 +77,7 @@ impl Tracks {
             format,
             ..Self::default()
         };
-        let mut ours = if tracks.is_mpeg() { parse_tracks_from_file_head(head) } else { Vec::new() };
+        let mut ours = early.to_vec();
         ours.retain(|own| late.iter().all(|late| late.track.id != own.id));
         ours.extend(late.iter().map(|late| late.track.clone()));
         let late_of = |id| late.iter().find(|late| late.track.id == id).cloned();
@@ -320,15 +320,6 @@ impl Track {
     fn unplayable_message(&self, kind: &Message, number: usize) -> Message {
         msg!("track-unplayable", kind = kind.clone(), number, codec = self.codec)
     }
-}
-
-fn parse_tracks_from_file_head(head: &[u8]) -> Vec<strongroom_media::Track> {
-    let mut read_at = |offset: u64, buffer: &mut [u8]| {
-        let from = usize::try_from(offset).map_err(std::io::Error::other)?;
-        buffer.copy_from_slice(&head[from..][..buffer.len()]);
-        Ok(())
-    };
-    strongroom_media::probe_skipping_middle(head.len() as u64, &mut read_at).tracks
 }
 
 /// Of a stream or a frame, in degrees.

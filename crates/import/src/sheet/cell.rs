@@ -1,6 +1,7 @@
 //! What a cell holds, alike for every format.
 
 use calamine::Data;
+use minicbor::{Decode, Encode};
 use strongroom_types::{Message, msg, text, time::DAY_MS};
 
 pub(super) const BYTES_MAX: usize = 1024;
@@ -10,29 +11,47 @@ const NUMBER_MAX: f64 = 1e15;
 const SPAN_DAYS_MAX: f64 = 2.0;
 
 /// A cell that is not empty.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) enum Cell {
-    Text(String),
+    #[n(0)]
+    Text(#[n(0)] String),
     /// A number with a fraction. What was typed may have had zeros at its end.
-    Fraction(String),
+    #[n(1)]
+    Fraction(#[n(0)] String),
     /// The spreadsheet holds a day or an instant, or has made one of what was typed.
-    Time(String),
+    #[n(2)]
+    Time(#[n(0)] String),
     /// A time of day or a duration, in milliseconds.
-    Span(i64),
+    #[n(3)]
+    Span(#[n(0)] i64),
     /// A long number without its last digits.
-    Rounded(String),
+    #[n(4)]
+    Rounded(#[n(0)] String),
     /// A whole number whose format adds words, so that people see another text than the cell holds.
-    Worded(String),
+    #[n(5)]
+    Worded(#[n(0)] String),
     /// A part of it is struck out or hidden, or it offers choices.
+    #[n(6)]
     Unclear,
+    #[n(7)]
     TooLong,
     /// An error, or a formula without a stored result.
+    #[n(8)]
     Failed,
 }
 
 impl Cell {
     pub(crate) const fn as_text(&self) -> Option<&String> {
         if let Self::Text(text) = self { Some(text) } else { None }
+    }
+
+    pub(super) const fn text_bytes(&self) -> usize {
+        match self {
+            Self::Text(text) | Self::Fraction(text) | Self::Time(text) | Self::Rounded(text) | Self::Worded(text) => {
+                text.len()
+            }
+            Self::Span(_) | Self::TooLong | Self::Failed | Self::Unclear => 0,
+        }
     }
 
     /// The text as it was typed, or why that is lost.

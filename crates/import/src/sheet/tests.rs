@@ -251,7 +251,6 @@ fn a_file_that_is_not_read_has_its_own_cause() {
     ] {
         assert!(read_error_text(file).contains(words), "{words}: {}", read_error_text(file));
     }
-    assert!(!is_panic_confined());
 }
 
 #[test]

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Cursor, Read as _, Seek, SeekFrom};
-use std::time::Instant;
 
 use calamine::{DataRef, Font, Reader as _, SheetType, SheetVisible, Style, Xlsx, XlsxFormulaMetadata};
 use quick_xml::events::Event;
@@ -10,14 +9,35 @@ use quick_xml::events::Event;
 use super::grid::{self, Found, Grid, Position};
 use super::{Cell, Unread, cell, ods, xlsb, xml};
 
-/// A file that cannot be read after its time, which ends whatever the library is doing with it.
-struct Timed<'a>(Cursor<&'a [u8]>, Instant);
+/// A sheet is read up to six times. A file needs more only if many sheets name one part.
+const PASSES_MAX: usize = 8;
+/// Reads of small parts reach beyond them.
+const READ_BYTES_MIN: usize = 4 << 20;
+/// About what the library keeps for a style, without its texts.
+const STYLE_BYTES: u64 = 256;
 
-/// The library copies a target for each hyperlink that names it, so a small file could fill the memory.
+/// A file that can be read only so often, which ends whatever the library is doing with it.
+struct Metered<'a> {
+    file: Cursor<&'a [u8]>,
+    left_bytes: &'a std::cell::Cell<usize>,
+}
+
+/// The library copies a target for each hyperlink that names it, and a number format and a font's name for each style. So
+/// a small file could fill the memory.
 #[derive(Default)]
-struct Links {
-    count: u64,
-    longest_bytes: u64,
+struct Copies {
+    link_count: u64,
+    longest_target_bytes: u64,
+    style_count: u64,
+    longest_format_bytes: u64,
+}
+
+/// What a style makes of a cell.
+#[derive(Clone, Copy, Default, PartialEq)]
+struct Format {
+    shows_clock: bool,
+    adds_words: bool,
+    strikes: bool,
 }
 
 /// The texts of which a run is struck out, without their spaces. The library gives no runs.
@@ -31,16 +51,21 @@ struct Runs {
 }
 
 pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
+    let left_bytes = std::cell::Cell::new(READ_BYTES_MIN.max(PASSES_MAX * file.len()));
+    let read = read_metered(|| Metered { file: Cursor::new(file), left_bytes: &left_bytes }, grid);
+    if left_bytes.get() == 0 { Err(grid.limits.too_much_content_error()) } else { read }
+}
+
+fn read_metered<'a>(open: impl Fn() -> Metered<'a>, grid: &mut Grid<'_>) -> Result<(), Unread> {
     let limits = grid.limits;
-    let until = Instant::now() + limits.reading;
     let mut left = limits.unpacked_bytes;
-    let mut zip = zip::ZipArchive::new(Timed(Cursor::new(file), until)).map_err(|_| Unread::damaged())?;
-    let mut links = Links::default();
+    let mut zip = zip::ZipArchive::new(open()).map_err(|_| Unread::damaged())?;
+    let mut copies = Copies::default();
     let mut runs = Runs::default();
     for index in 0..zip.len() {
         let mut part = zip.by_index(index)?.take(left + 1);
         walk_xml(&mut part, |event| {
-            links.note_link_count_and_longest_tag(event);
+            copies.on_xml_event(event);
             runs.on_xml_event(event);
         });
         io::copy(&mut part, &mut io::sink())?;
@@ -64,19 +89,24 @@ pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
     if ["content.xml", "word/document.xml"].iter().any(|part| zip.by_name(part).is_ok()) {
         return Err(Unread::other_format());
     }
-    let mut book = Xlsx::new(Timed(Cursor::new(file), until))?;
-    let mut sheets = book.sheets_metadata().to_vec();
-    sheets.retain(|sheet| sheet.visible == SheetVisible::Visible && sheet.typ == SheetType::WorkSheet);
-    if links.count.saturating_mul(links.longest_bytes) > limits.unpacked_bytes {
+    if copies.largest_bytes() > limits.unpacked_bytes {
         return Err(limits.too_much_content_error());
     }
+    let mut book = Xlsx::new(open())?;
+    let mut sheets = book.sheets_metadata().to_vec();
+    sheets.retain(|sheet| sheet.visible == SheetVisible::Visible && sheet.typ == SheetType::WorkSheet);
+    // All sheets share the styles, which the library gives only with a sheet.
+    let formats: Vec<_> = match sheets.first() {
+        Some(sheet) => book.worksheet_cells_reader(&sheet.name)?.styles().iter().map(Format::from_style).collect(),
+        None => Vec::new(),
+    };
     for name in sheets.into_iter().map(|sheet| sheet.name) {
         grid.begin_sheet(&name)?;
         let merged = grid::rows_below_by_merged_cell(book.merge_cells_by_sheet_name(&name)?);
-        let listed = if links.count == 0 { Vec::new() } else { book.hyperlinks_by_sheet_name(&name)? };
+        let listed = if copies.link_count == 0 { Vec::new() } else { book.hyperlinks_by_sheet_name(&name)? };
         let mut targets: BTreeMap<_, _> =
             listed.into_iter().filter_map(|it| Some((it.range.start, it.target?))).collect();
-        let [midnights, worded, struck] = find_specially_formatted_cells(&mut book, &name)?;
+        let [midnights, worded, struck] = find_specially_formatted_cells(&mut book, &name, &formats)?;
         let mut reader = book.worksheet_cells_reader(&name)?;
         while let Some(next) = reader.next_cell_with_formula_metadata()? {
             let formula = next.formula.as_ref().map(|formula| match formula {
@@ -101,28 +131,24 @@ pub(super) fn read(file: &[u8], grid: &mut Grid<'_>) -> Result<(), Unread> {
 
 /// The whole days whose format shows a time of day, the numbers whose format adds words, and the cells that are struck
 /// out. The library gives a cell's format or its formula, so this is a pass of its own.
-fn find_specially_formatted_cells(book: &mut Xlsx<Timed<'_>>, sheet: &str) -> Result<[BTreeSet<Position>; 3], Unread> {
-    let mut reader = book.worksheet_cells_reader(sheet)?;
+fn find_specially_formatted_cells(
+    book: &mut Xlsx<Metered<'_>>,
+    sheet: &str,
+    formats: &[Format],
+) -> Result<[BTreeSet<Position>; 3], Unread> {
     let mut midnights = BTreeSet::new();
     let mut worded = BTreeSet::new();
-    let adds_words =
-        |style: &Style| style.number_format.as_ref().is_some_and(|it| cell::format_adds_words(&it.format_code));
-    let words: Vec<_> = reader.styles().iter().map(adds_words).collect();
-    let shows_clock = |style: &Style| {
-        style.number_format.as_ref().is_some_and(|it| cell::format_shows_time_of_day(it.format_id, &it.format_code))
-    };
-    let clocks: Vec<_> = reader.styles().iter().map(shows_clock).collect();
-    let strikes: Vec<_> =
-        reader.styles().iter().map(|it| it.font.as_ref().is_some_and(Font::has_strikethrough)).collect();
     let mut struck = BTreeSet::new();
-    if [&clocks, &words, &strikes].iter().any(|styles| styles.contains(&true)) {
+    if formats.iter().any(|format| *format != Format::default()) {
+        let mut reader = book.worksheet_cells_reader(sheet)?;
         while let Some((cell, style)) = reader.next_cell_with_style_id()? {
+            let format = formats.get(style).copied().unwrap_or_default();
             let is_whole = matches!(cell.get_value(), DataRef::DateTime(time) if time.as_f64().fract() == 0.0);
             let is_number = matches!(cell.get_value(), DataRef::Int(_) | DataRef::Float(_));
-            worded.extend((is_number && words.get(style) == Some(&true)).then(|| cell.get_position()));
+            worded.extend((is_number && format.adds_words).then(|| cell.get_position()));
             let is_empty = matches!(cell.get_value(), DataRef::Empty);
-            struck.extend((!is_empty && strikes.get(style) == Some(&true)).then(|| cell.get_position()));
-            midnights.extend((is_whole && clocks.get(style) == Some(&true)).then(|| cell.get_position()));
+            struck.extend((!is_empty && format.strikes).then(|| cell.get_position()));
+            midnights.extend((is_whole && format.shows_clock).then(|| cell.get_position()));
         }
     }
     Ok([midnights, worded, struck])
@@ -143,13 +169,33 @@ fn walk_xml(part: impl io::Read, mut each: impl FnMut(&Event<'_>)) {
     }
 }
 
-impl Links {
-    fn note_link_count_and_longest_tag(&mut self, event: &Event<'_>) {
+impl Copies {
+    fn on_xml_event(&mut self, event: &Event<'_>) {
         let (Event::Start(tag) | Event::Empty(tag)) = event else { return };
+        let tag_bytes = tag.len() as u64;
         match tag.local_name().into_inner() {
-            "hyperlink" => self.count += 1,
-            "Relationship" => self.longest_bytes = self.longest_bytes.max(tag.len() as u64),
+            "hyperlink" => self.link_count += 1,
+            "Relationship" => self.longest_target_bytes = self.longest_target_bytes.max(tag_bytes),
+            "xf" => self.style_count += 1,
+            "numFmt" | "name" => self.longest_format_bytes = self.longest_format_bytes.max(tag_bytes),
             _ => {}
+        }
+    }
+
+    /// An upper estimate of what the links take, or the styles.
+    fn largest_bytes(&self) -> u64 {
+        let link_bytes = self.link_count.saturating_mul(self.longest_target_bytes);
+        link_bytes.max(self.style_count.saturating_mul(STYLE_BYTES + self.longest_format_bytes))
+    }
+}
+
+impl Format {
+    fn from_style(style: &Style) -> Self {
+        let format = style.number_format.as_ref();
+        Self {
+            shows_clock: format.is_some_and(|it| cell::format_shows_time_of_day(it.format_id, &it.format_code)),
+            adds_words: format.is_some_and(|it| cell::format_adds_words(&it.format_code)),
+            strikes: style.font.as_ref().is_some_and(Font::has_strikethrough),
         }
     }
 }
@@ -192,14 +238,16 @@ impl Runs {
     }
 }
 
-impl io::Read for Timed<'_> {
+impl io::Read for Metered<'_> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        if Instant::now() < self.1 { self.0.read(into) } else { Err(io::ErrorKind::TimedOut.into()) }
+        let count = self.file.read(into)?;
+        self.left_bytes.update(|left| left.saturating_sub(count));
+        if self.left_bytes.get() == 0 { Err(io::ErrorKind::QuotaExceeded.into()) } else { Ok(count) }
     }
 }
 
-impl Seek for Timed<'_> {
+impl Seek for Metered<'_> {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
-        self.0.seek(to)
+        self.file.seek(to)
     }
 }

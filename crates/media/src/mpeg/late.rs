@@ -1,5 +1,7 @@
 //! Finds the tracks that begin late in an MPEG stream. It has no list of its tracks, so only reading on shows them.
 
+use minicbor::{Decode, Encode};
+
 use super::{
     Packet, STREAMS_MAX, Types, WRAP, add_stream_types, identify_type_and_codec, parse_packets, transport_packet_size,
 };
@@ -16,53 +18,67 @@ const PAYLOAD_BYTES_MAX: usize = 256;
 const HEADERS: [u8; 6] = [0x27, 0x47, 0x67, 0x40, 0x42, 0xb3];
 
 /// A search through the parts of a stream, in order.
-pub struct LateTrackSearch {
+#[derive(Clone, Default, Encode, Decode)]
+pub(crate) struct Search {
+    #[n(0)]
     stride: Option<usize>,
+    #[n(1)]
     types: Types,
+    #[n(2)]
     first_ticks: Option<u64>,
+    #[n(3)]
     read_bytes: u64,
+    #[n(4)]
     awaits_header: bool,
+    #[n(5)]
     begun: Vec<FirstPacket>,
 }
 
 /// A track that has no packet in the first part of its stream, or in the first seconds.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct LateTrack {
+    #[n(0)]
     pub track: Track,
     /// It has begun within so many bytes of the stream.
+    #[n(1)]
     pub within_bytes: u64,
     /// None where it has no time, or the clock has jumped back.
+    #[n(2)]
     pub begins_ms: Option<u64>,
     /// When its last packet so far begins.
+    #[n(3)]
     pub last_ms: Option<u64>,
 }
 
+#[derive(Clone, Encode, Decode)]
 struct FirstPacket {
+    #[n(0)]
     stream: u64,
+    #[n(1)]
     id: u8,
+    #[n(2)]
     payload: Vec<u8>,
+    #[n(3)]
     within_bytes: u64,
+    #[n(4)]
     after_ticks: Option<u64>,
     /// The same of the track's latest packet.
+    #[n(5)]
     last_ticks: Option<u64>,
+    #[n(6)]
     is_late: bool,
 }
 
-impl LateTrackSearch {
-    /// `head` is the first part. With `awaits_header`, a picture begins only where it can first be decoded: a file that
-    /// was cut between two key frames has packets before that.
-    #[must_use]
-    pub fn new(head: &[u8], awaits_header: bool) -> Self {
-        let types = Types::new();
-        let begun = Vec::new();
-        let mut search =
-            Self { stride: transport_packet_size(head), types, first_ticks: None, read_bytes: 0, awaits_header, begun };
-        search.scan_part(head);
-        search
+impl Search {
+    pub(crate) fn new(awaits_header: bool) -> Self {
+        Self { awaits_header, ..Self::default() }
     }
 
-    pub fn scan_part(&mut self, part: &[u8]) {
+    pub(crate) fn scan_part(&mut self, part: &[u8]) {
         let is_head = self.read_bytes == 0;
+        if is_head {
+            self.stride = transport_packet_size(part);
+        }
         let (packets, listed) = parse_packets(part, self.stride);
         self.read_bytes += part.len() as u64;
         add_stream_types(&mut self.types, listed);
@@ -91,20 +107,17 @@ impl LateTrackSearch {
         }
     }
 
-    #[must_use]
-    pub const fn scanned_byte_count(&self) -> u64 {
+    pub(crate) const fn scanned_byte_count(&self) -> u64 {
         self.read_bytes
     }
 
     /// Whether both a picture and a sound have begun.
-    #[must_use]
-    pub fn has_video_and_audio(&self) -> bool {
+    pub(crate) fn has_video_and_audio(&self) -> bool {
         let kinds: Vec<_> = self.tracks().map(|(_, track)| track.media_type).collect();
         kinds.iter().any(|kind| *kind != kinds[0])
     }
 
-    #[must_use]
-    pub fn late_tracks(&self) -> Vec<LateTrack> {
+    pub(crate) fn late_tracks(&self) -> Vec<LateTrack> {
         let late = |(first, track): (&FirstPacket, Track)| {
             let [begins_ms, last_ms] =
                 [first.after_ticks, first.last_ticks].map(|ticks| units_to_ms(ticks?, TICKS_PER_SECOND));

@@ -9,6 +9,7 @@ pub(crate) fn probe_bytes(bytes: &[u8]) -> Content {
         buffer.copy_from_slice(&bytes[usize::try_from(offset).expect("small")..][..buffer.len()]);
         Ok(())
     })
+    .expect("no parser panics")
 }
 
 /// No change of a file makes the parsers panic, and what they answer can be described.

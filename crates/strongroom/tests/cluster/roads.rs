@@ -94,6 +94,50 @@ fn one_card_gives_the_same_catalogue_by_every_road() {
 }
 
 #[test]
+fn a_node_reads_facts_in_a_confined_process_and_outlives_it() {
+    let cluster = Cluster::start_new(crate::BINARY, Shape { nodes: 3, scheme: "2+1", ..Shape::default() });
+    // Sound of so many frames, each of 20 ms.
+    let send_and_read_length = |frame_count: usize| {
+        let data = [&b"#!AMR\n"[..], &vec![0x7c; frame_count]].concat();
+        let asked = json!({
+            "idempotencyKey": format!("sound-{frame_count}"),
+            "data": BASE64_STANDARD.encode(&data),
+            "sha256": hex::encode(Sha256::digest(&data)),
+            "original": { "deviceId": "D1", "unitId": "U1", "fileName": format!("{frame_count}.amr") },
+        });
+        let sealed = call_over_http(&cluster, "station", "ingest.v1.IngestService/IngestOriginal", &asked);
+        assert!(sealed["reason"].is_null(), "{sealed}");
+        run_for_json(&cluster, &format!("--as legal item show {frame_count}.amr"))["length_ms"].take()
+    };
+    // A worker whose first job was slow is not kept.
+    let worker = (50..60).find_map(|frame_count| {
+        assert_eq!(send_and_read_length(frame_count), 20 * frame_count);
+        find_child_of_a_node(&cluster)
+    });
+    let worker = worker.expect("a node has a worker");
+    let read = |name: &str| fs::read_to_string(format!("/proc/{worker}/{name}")).unwrap_or_default();
+    assert!(read("status").contains("Seccomp:\t2"), "{}", read("status"));
+    for limit in ["Max cpu time", "Max data size"] {
+        assert!(read("limits").lines().any(|line| line.starts_with(limit) && !line.contains("unlimited")), "{limit}");
+    }
+
+    let pid = rustix::process::Pid::from_raw(worker).expect("is not 0");
+    rustix::process::kill_process(pid, rustix::process::Signal::KILL).expect("it runs");
+    wait_for("the end of the worker", || read("status").contains("State:\tZ"));
+    assert_eq!(send_and_read_length(100), 2000);
+}
+
+fn find_child_of_a_node(cluster: &Cluster) -> Option<i32> {
+    let pid_of = |node: &String| fs::read_to_string(cluster.file_path(&format!("nodes/{node}/pid"))).expect("it runs");
+    let lines: Vec<_> = cluster.node_names().iter().map(|node| format!("PPid:\t{}", pid_of(node).trim())).collect();
+    fs::read_dir("/proc").expect("a folder").flatten().find_map(|process| {
+        let pid = process.file_name().to_str()?.parse().ok()?;
+        let status = fs::read_to_string(process.path().join("status")).ok()?;
+        status.lines().any(|line| lines.iter().any(|wanted| wanted == line)).then_some(pid)
+    })
+}
+
+#[test]
 fn a_later_check_finds_what_the_seal_lacks_and_can_be_repeated_and_withdrawn() {
     let cluster = Cluster::start_new(crate::BINARY, Shape { nodes: 3, scheme: "2+1", ..Shape::default() });
     let [dark, other] = ["dark.mp4", "other.mp4"].map(|name| cluster.scratch_path(name).display().to_string());

@@ -5,12 +5,15 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 
+use axum::body::Bytes;
 use prost::Message as _;
-use strongroom_media::{Entry, Kind, TypedValues};
+use strongroom_media::{Content, Entry, Kind, TypedValues};
 use strongroom_proto::ingest::OriginalDescription;
 use strongroom_types::media_facts::Source;
 use strongroom_types::{MediaType, UnixMillis};
+use tokio::sync::Semaphore;
 
 use super::urlencoded_answer;
 use crate::page_request::PageRequest;
@@ -20,6 +23,9 @@ use crate::reply::{Answer, Stop};
 const BLOCK_BYTES: u64 = 256 << 10;
 /// Facts that need more stay unknown, such as the length of an MP3 above 32 MiB.
 const BLOCKS_MAX: usize = 128;
+
+/// Each parser is a process with memory of its own.
+static PARSERS: Semaphore = Semaphore::const_new(4);
 
 pub(super) async fn probe_file_blocks(v: &PageRequest) -> Answer {
     let size_bytes = v.parse_param::<u64>("size")?;
@@ -39,23 +45,12 @@ pub(super) async fn probe_file_blocks(v: &PageRequest) -> Answer {
         blocks.insert(number, body.split_to(bytes));
     }
 
-    let mut lacking = None;
-    let fits = size_bytes <= BLOCK_BYTES * BLOCKS_MAX as u64;
-    let probe = if fits { strongroom_media::probe_content } else { strongroom_media::probe_skipping_middle };
-    let content = probe(size_bytes, &mut |mut offset, mut buffer| {
-        while !buffer.is_empty() {
-            let Some(block) = blocks.get(&(offset / BLOCK_BYTES)) else {
-                lacking = Some(offset / BLOCK_BYTES..(offset + buffer.len() as u64).div_ceil(BLOCK_BYTES));
-                return Err(io::ErrorKind::WouldBlock.into());
-            };
-            let count = io::Write::write(
-                &mut buffer,
-                &block[usize::try_from(offset % BLOCK_BYTES).map_err(io::Error::other)?..],
-            )?;
-            offset += count as u64;
-        }
-        Ok(())
+    let permit = PARSERS.acquire().await.expect("it is never closed");
+    let probing = tokio::task::spawn_blocking(move || {
+        let _permit = permit;
+        (probe_blocks(size_bytes, &blocks), blocks)
     });
+    let ((content, lacking), blocks) = probing.await.map_err(|_| incomplete_facts_error(v))?;
     if let Some(lacking) = lacking
         && blocks.len() < BLOCKS_MAX
     {
@@ -94,6 +89,28 @@ pub(super) async fn probe_file_blocks(v: &PageRequest) -> Answer {
         ("rank", &strongroom_media::companion_owner_rank(&path).to_string()),
         ("read", &hex::encode(original.encode_to_vec())),
     ])
+}
+
+/// The content, which is unknown if its parser was stopped, and the blocks that the parser lacked.
+fn probe_blocks(size_bytes: u64, blocks: &BTreeMap<u64, Bytes>) -> (Content, Option<Range<u64>>) {
+    let mut lacking = None;
+    let fits = size_bytes <= BLOCK_BYTES * BLOCKS_MAX as u64;
+    let probe = if fits { strongroom_media::probe_content } else { strongroom_media::probe_skipping_middle };
+    let content = probe(size_bytes, &mut |mut offset, mut buffer| {
+        while !buffer.is_empty() {
+            let Some(block) = blocks.get(&(offset / BLOCK_BYTES)) else {
+                lacking = Some(offset / BLOCK_BYTES..(offset + buffer.len() as u64).div_ceil(BLOCK_BYTES));
+                return Err(io::ErrorKind::WouldBlock.into());
+            };
+            let count = io::Write::write(
+                &mut buffer,
+                &block[usize::try_from(offset % BLOCK_BYTES).map_err(io::Error::other)?..],
+            )?;
+            offset += count as u64;
+        }
+        Ok(())
+    });
+    (content.unwrap_or_default(), lacking)
 }
 
 /// The times, the type and the facts that [`probe_file_blocks`] has answered, or the start and the length that a program gives.
