@@ -51,6 +51,8 @@ impl<'a> Grid<'a> {
             self.end_row()?;
             self.index = index;
         }
+        // What is dropped or overwritten counts too: a file can ask for any number of copies of it.
+        self.count_text(cell.as_ref().map_or(0, Cell::text_bytes) + link.as_ref().map_or(0, String::len))?;
         if column >= COLUMNS_MAX {
             return if cell.is_some() { Err(self.limits.too_large_error()) } else { Ok(()) };
         }
@@ -79,23 +81,19 @@ impl<'a> Grid<'a> {
         }
         self.merged.retain(|_, (last, _)| *last >= self.index);
         row.cells.extend(self.merged.iter().map(|(column, (_, cell))| (*column, cell.clone())));
-        let texts = row.cells.values().filter_map(|cell| match cell {
-            Cell::Text(text) | Cell::Fraction(text) | Cell::Time(text) | Cell::Rounded(text) | Cell::Worded(text) => {
-                Some(text)
-            }
-            Cell::Span(_) | Cell::TooLong | Cell::Failed | Cell::Unclear => None,
-        });
-        // The sheet's name is part of each row's place.
-        self.text_bytes += texts.chain(row.links.values()).chain([&self.sheet]).map(String::len).sum::<usize>();
         self.row_count += 1;
         if self.row_count > self.limits.rows {
             return Err(self.limits.too_large_error());
         }
-        if self.text_bytes > self.limits.text_bytes {
-            return Err(self.limits.too_much_content_error());
-        }
+        // The sheet's name is part of each row's place.
+        self.count_text(self.merged.values().map(|(_, cell)| cell.text_bytes()).sum::<usize>() + self.sheet.len())?;
         (self.each)(&self.sheet, self.index.saturating_add(1), row);
         Ok(())
+    }
+
+    fn count_text(&mut self, bytes: usize) -> Result<(), Unread> {
+        self.text_bytes += bytes;
+        if self.text_bytes > self.limits.text_bytes { Err(self.limits.too_much_content_error()) } else { Ok(()) }
     }
 }
 

@@ -26,7 +26,12 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
         // The reader passes over empty lines, which are rows to people.
         row += 1 + u32::try_from(written.bytes().take_while(|byte| *byte == b'\n').count())?;
         // It also takes all that follows an open quote for one cell. A row that is too wide is refused anyway.
-        let is_closed = |cell: &str| written.contains(&format!("\"{}\"", cell.replace('"', "\"\"")));
+        // Each search goes on where the last one ended, so that a long row is searched once.
+        let mut rest = written;
+        let mut is_closed = |cell: &str| {
+            let quoted = format!("\"{}\"", cell.replace('"', "\"\""));
+            rest.split_once(&quoted).map(|(_, behind)| rest = behind).is_some()
+        };
         if record
             .iter()
             .take(4 * COLUMNS_MAX as usize)

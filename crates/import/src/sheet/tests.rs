@@ -156,6 +156,43 @@ fn a_small_file_cannot_ask_for_much_work_or_memory() {
     );
 }
 
+/// A workbook whose sheets all name one part.
+fn xlsx_with_one_part(sheet_count: usize, part: &str, styles: &str) -> Vec<u8> {
+    const OFFICE: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
+    let link = |kind, to| {
+        format!(r#"<Relationships><Relationship Id="r" Type="{OFFICE}/{kind}" Target="{to}"/></Relationships>"#)
+    };
+    let sheets: String = (0..sheet_count).map(|number| format!(r#"<sheet name="s{number}" r:id="r"/>"#)).collect();
+    zip_parts(&[
+        ("_rels/.rels", link("officeDocument", "xl/workbook.xml")),
+        ("xl/_rels/workbook.xml.rels", link("worksheet", "worksheets/s.xml")),
+        ("xl/workbook.xml", format!(r#"<workbook xmlns:r="{OFFICE}"><sheets>{sheets}</sheets></workbook>"#)),
+        ("xl/worksheets/s.xml", format!("<worksheet><sheetData>{part}</sheetData></worksheet>")),
+        ("xl/styles.xml", format!("<styleSheet>{styles}</styleSheet>")),
+    ])
+}
+
+#[test]
+fn what_a_file_names_many_times_is_not_read_or_copied_as_often() {
+    let long = "0".repeat(30_000);
+    let noise: String = (0..1500_u32).map(|number| blake3::hash(&number.to_le_bytes()).to_string()).collect();
+    let part = format!("<!--{noise}--><row><c><v>1</v></c></row>");
+    assert_eq!(read_rows_as_text(&xlsx_with_one_part(1, &part, "")), ["1:1"]);
+    let format = format!(r#"<numFmts><numFmt numFmtId="200" formatCode="{long}"/></numFmts>"#);
+    let styles = format!("{format}<cellXfs>{}</cellXfs>", r#"<xf numFmtId="200"/>"#.repeat(3000));
+    let link = format!(r##"<table-cell number-columns-repeated="100"><p><a href="#{long}">a</a></p></table-cell>"##);
+    let row = format!(r#"<table-row number-rows-repeated="20">{link}</table-row>"#);
+    let circle = format!(r#"<?xml version="1.0"?><Workbook><Style ID="{long}" Parent="{long}"/></Workbook>"#);
+    for (file, words) in [
+        (xlsx_with_one_part(SHEETS_MAX, &part, ""), "MiB of text"),
+        (xlsx_with_one_part(1, "", &styles), "MiB of text"),
+        (ods_with_content(&format!("<spreadsheet><table>{row}</table></spreadsheet>")), "MiB of text"),
+        (circle.into(), "damaged"),
+    ] {
+        assert!(read_error_text(&file).contains(words), "{words}: {}", read_error_text(&file));
+    }
+}
+
 #[test]
 fn rows_keep_their_numbers_and_lost_texts_are_marked() {
     let expected = ["1:台账", "4:a b|3", "5:?|007"];

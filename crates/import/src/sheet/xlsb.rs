@@ -151,11 +151,6 @@ impl Book {
 
     fn read_sheet(&self, part: &[u8], targets: &BTreeMap<String, String>, grid: &mut Grid<'_>) -> Result<(), Unread> {
         let Areas { rows_below, mut links } = Areas::parse(part).ok_or_else(Unread::damaged)?;
-        // Each link gets a copy of its target.
-        let link_bytes: usize = links.values().filter_map(|id| targets.get(id)).map(String::len).sum();
-        if link_bytes > grid.limits.text_bytes {
-            return Err(grid.limits.too_much_content_error());
-        }
         let mut rest = Bytes(part);
         let mut row = 0;
         let mut next = 0_u32;

@@ -12,6 +12,8 @@ use super::{COLUMNS_MAX, Cell, Unread, cell};
 const DEFAULT_STYLE: &str = "Default";
 /// Parents may form a circle.
 const PARENTS_MAX: usize = 32;
+/// Each cell compares the ids of its style's parents anew. Excel's are a few letters long.
+const PARENT_BYTES_MAX: usize = 255;
 
 pub(super) type Xml<'a> = Reader<&'a [u8]>;
 
@@ -41,7 +43,7 @@ pub(super) fn read(text: &str, grid: &mut Grid<'_>) -> Result<(), Unread> {
     loop {
         match xml.read_event()? {
             Event::Start(tag) => match tag.local_name().into_inner() {
-                "Style" => style = Some((attribute(&tag, "ID").unwrap_or_default(), Style::from_tag(&tag))),
+                "Style" => style = Some((attribute(&tag, "ID").unwrap_or_default(), Style::from_tag(&tag)?)),
                 "NumberFormat" if let Some((_, style)) = &mut style => {
                     style.format = Some(Format::from_code(&attribute(&tag, "Format").unwrap_or_default()));
                 }
@@ -80,8 +82,12 @@ impl Styles {
 }
 
 impl Style {
-    fn from_tag(tag: &BytesStart<'_>) -> Self {
-        Self { parent: attribute(tag, "Parent"), ..Self::default() }
+    fn from_tag(tag: &BytesStart<'_>) -> Result<Self, Unread> {
+        let parent = attribute(tag, "Parent");
+        if parent.as_ref().is_some_and(|id| id.len() > PARENT_BYTES_MAX) {
+            return Err(Unread::damaged());
+        }
+        Ok(Self { parent, ..Self::default() })
     }
 }
 
