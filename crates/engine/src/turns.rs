@@ -6,6 +6,7 @@
 //! node stops, the client resends that part.
 
 use std::{
+    cmp::Reverse,
     collections::HashMap,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
@@ -14,6 +15,8 @@ use std::{
 use strongroom_codec::chunker::PlainChunk;
 use strongroom_types::{ItemId, limits};
 use tokio::sync::watch;
+
+use crate::permits::Caller;
 
 /// The old stream has this long to commit its chunks. If it hangs, the new stream's epoch fences it.
 const LEAVE_MAX: Duration = Duration::from_secs(5);
@@ -32,6 +35,7 @@ struct State {
 /// A partial chunk, with the boot time at which its stream left it.
 struct PartialChunk {
     begun: PlainChunk,
+    caller: Caller,
     at_ms: i64,
 }
 
@@ -70,15 +74,17 @@ impl Turn {
         let _ = self.asked.clone().wait_for(|asked| *asked).await;
     }
 
-    /// Leaves a partial chunk for the next stream.
-    pub(crate) fn leave_partial_chunk(&self, begun: PlainChunk, now_ms: i64) {
+    /// Leaves a partial chunk for the next stream. Where there is no room, the caller that has left most loses its oldest.
+    pub(crate) fn leave_partial_chunk(&self, caller: Caller, begun: PlainChunk, now_ms: i64) {
         let mut state = self.of.lock();
         state.rests.retain(|_, rest| now_ms - rest.at_ms < limits::UPLOAD_REST_MS);
         if state.rests.len() >= limits::UPLOAD_RESTS_MAX {
-            let oldest = state.rests.iter().min_by_key(|(_, rest)| rest.at_ms).map(|(item, _)| *item);
+            let count_of = |caller: Caller| state.rests.values().filter(|rest| rest.caller == caller).count();
+            let oldest = state.rests.iter().max_by_key(|(_, rest)| (count_of(rest.caller), Reverse(rest.at_ms)));
+            let oldest = oldest.map(|(item, _)| *item);
             oldest.and_then(|item| state.rests.remove(&item));
         }
-        state.rests.insert(self.item, PartialChunk { begun, at_ms: now_ms });
+        state.rests.insert(self.item, PartialChunk { begun, caller, at_ms: now_ms });
     }
 
     /// Takes the partial chunk that the previous stream left on this node, if any.
@@ -100,7 +106,7 @@ impl Drop for Turn {
 #[cfg(test)]
 mod tests {
     use bytes::BytesMut;
-    use strongroom_types::ChunkIndex;
+    use strongroom_types::{ChunkIndex, KeyHash};
 
     use super::*;
 
@@ -119,7 +125,7 @@ mod tests {
         let other = turns.take_over_upload(item(2)).await;
         let leaving = async {
             first.wait_for_newer_stream().await;
-            first.leave_partial_chunk(partial_chunk("rest"), 0);
+            first.leave_partial_chunk(None, partial_chunk("rest"), 0);
             drop(first);
         };
         let (second, ()) = tokio::join!(turns.take_over_upload(item(1)), leaving);
@@ -142,15 +148,30 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_caller_that_leaves_many_chunks_displaces_only_its_own() {
+        let turns = Arc::new(Turns::default());
+        let [modest, greedy] = [1, 2].map(|byte| Some(KeyHash::new([byte; 32])));
+        turns.take_over_upload(item(0)).await.leave_partial_chunk(modest, partial_chunk("rest"), 0);
+        for number in 1..=2 * limits::UPLOAD_RESTS_MAX {
+            turns.take_over_upload(item(number)).await.leave_partial_chunk(greedy, partial_chunk("more"), 1);
+        }
+        assert_eq!(turns.take_over_upload(item(0)).await.take_partial_chunk(), Some(partial_chunk("rest")));
+    }
+
+    #[tokio::test]
     async fn what_is_left_is_bounded_in_number_and_time() {
         let turns = Arc::new(Turns::default());
         for number in 0..=limits::UPLOAD_RESTS_MAX {
             let now = i64::try_from(number).expect("small");
-            turns.take_over_upload(item(number)).await.leave_partial_chunk(partial_chunk("rest"), now);
+            turns.take_over_upload(item(number)).await.leave_partial_chunk(None, partial_chunk("rest"), now);
         }
         assert_eq!(turns.lock().rests.len(), limits::UPLOAD_RESTS_MAX);
         assert_eq!(turns.take_over_upload(item(0)).await.take_partial_chunk(), None, "the oldest went");
-        turns.take_over_upload(item(0)).await.leave_partial_chunk(partial_chunk("rest"), limits::UPLOAD_REST_MS * 2);
+        turns.take_over_upload(item(0)).await.leave_partial_chunk(
+            None,
+            partial_chunk("rest"),
+            limits::UPLOAD_REST_MS * 2,
+        );
         assert_eq!(turns.lock().rests.len(), 1);
     }
 }

@@ -301,7 +301,7 @@ impl UploadStream {
         }
         let begun = self.first.take().or_else(|| mem::take(&mut self.chunker).finish());
         if let Some(begun) = begun.filter(|begun| begun.index == self.committed) {
-            self.turn.leave_partial_chunk(begun, self.engine.system.clock.boottime_ms());
+            self.turn.leave_partial_chunk(self.caller, begun, self.engine.system.clock.boottime_ms());
         }
     }
 
