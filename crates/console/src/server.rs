@@ -5,7 +5,7 @@ mod limits;
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, Once, PoisonError};
+use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 
 use axum::Router;
@@ -18,14 +18,17 @@ use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
 use strongroom_i18n::Lang;
+use strongroom_net::seats::{Seat, Seats, TELLING_TIME};
+use strongroom_net::shares::Shares;
 use strongroom_net::tls::CertificateFiles;
+use strongroom_net::{listen, open_files, web};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
-use self::limits::{Impatient, Seat, Seats};
+use self::limits::Impatient;
 use crate::console::Console;
 use crate::handler::Handler;
 use crate::page_request::PageRequest;
@@ -42,8 +45,8 @@ const FORM_BYTES_MAX: usize = 1 << 20;
 const FORM_FIELDS_MAX: usize = 4096;
 /// How long a browser may take for the handshake, for a head, and for a form.
 const SENDING_TIMEOUT: Duration = Duration::from_secs(30);
-/// The pause after a connection could not be taken, as when no more files can be opened.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// One address, which may be a whole office behind a router, gets 180.
+const CONNECTIONS_MAX: usize = 900;
 
 pub(crate) fn tls_acceptor(certificate: Arc<CertificateFiles>) -> Result<TlsAcceptor, rustls::Error> {
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
@@ -55,43 +58,39 @@ pub(crate) fn tls_acceptor(certificate: Arc<CertificateFiles>) -> Result<TlsAcce
 pub(crate) async fn serve(console: &Arc<Console>, listener: TcpListener, tls: Option<TlsAcceptor>) {
     let stranger = Once::new();
     let mut connections = JoinSet::new();
-    let mut seats = Seats::default();
-    let requests = Arc::<Mutex<Seats>>::default();
+    let seats = Seats::new(CONNECTIONS_MAX.min(open_files::one_part_in(4)));
+    let requests = Shares::new(CONNECTIONS_MAX);
     loop {
         tokio::select! {
             Some(_) = connections.join_next() => {}
-            accepted = listener.accept() => match accepted {
-                Ok((stream, from)) => {
-                    let seat = match console.gateways.contains(from.ip()) {
-                        true => seats.take_ignoring_share(from.ip()),
-                        // Without its own certificate, it would serve others in the clear.
-                        false if console.site.is_secure && tls.is_none() => {
-                            stranger.call_once(|| tracing::warn!(%from, "refused: not named by --gateway"));
-                            None
-                        }
-                        false => seats.take_within_share(from.ip()),
-                    };
-                    if let Some(seat) = seat {
-                        let router = router(Arc::clone(console), from.ip(), Arc::clone(&requests));
-                        connections.spawn(serve_connection(router, stream, tls.clone(), seat));
+            (stream, from) = listen::accept_next(&listener) => {
+                let seat = match console.gateways.contains(from.ip()) {
+                    true => seats.take_for_proxy(from.ip()),
+                    // Without its own certificate, it would serve others in the clear.
+                    false if console.site.is_secure && tls.is_none() => {
+                        stranger.call_once(|| tracing::warn!(%from, "refused: not named by --gateway"));
+                        None
                     }
-                }
-                Err(error) => {
-                    tracing::debug!(%error, "connection not taken");
-                    tokio::time::sleep(ACCEPT_PAUSE).await;
-                }
-            },
+                    false => seats.take(from.ip()),
+                };
+                let Some(seat) = seat else { continue };
+                let (router, time_max) = match &seat.refusal {
+                    Some(refusal) => (web::refusing_router(refusal), TELLING_TIME),
+                    None => (router(Arc::clone(console), from.ip(), requests.clone()), Duration::MAX),
+                };
+                connections.spawn(timeout(time_max, serve_connection(router, stream, tls.clone(), seat)));
+            }
         }
     }
 }
 
 /// Serves one peer. A gateway's connections are shared, so there each browser has a share of the requests under way instead.
-fn router(console: Arc<Console>, peer: IpAddr, requests: Arc<Mutex<Seats>>) -> Router {
+fn router(console: Arc<Console>, peer: IpAddr, requests: Shares<IpAddr>) -> Router {
     Router::new().fallback(move |request: Request| async move {
         let browser = console.gateways.browser_address(peer, request.headers());
-        let seat = || requests.lock().unwrap_or_else(PoisonError::into_inner).take_within_share(browser);
+        let seat = || requests.take(browser);
         let mut response = match console.gateways.contains(peer).then(seat) {
-            Some(None) => reply::plain_text(StatusCode::TOO_MANY_REQUESTS, "请求过多 Too many requests\n".to_owned()),
+            Some(Err(_)) => reply::plain_text(StatusCode::TOO_MANY_REQUESTS, "请求过多 Too many requests\n".to_owned()),
             seat => Box::pin(respond_to_request(Arc::clone(&console), browser, request)).await.map(|body| {
                 // The seat lasts until the body is sent.
                 Body::new(body.map_err(move |error| (error, &seat).0))
@@ -106,7 +105,12 @@ trait Connection: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<T: AsyncRead + AsyncWrite + Unpin + Send> Connection for T {}
 
 /// A connection that breaks is the browser's matter, and nothing is told of it.
-async fn serve_connection(router: Router, stream: TcpStream, tls: Option<TlsAcceptor>, _seat: Seat) -> Option<()> {
+async fn serve_connection(
+    router: Router,
+    stream: TcpStream,
+    tls: Option<TlsAcceptor>,
+    _seat: Seat<IpAddr>,
+) -> Option<()> {
     stream.set_nodelay(true).ok()?;
     let stream = Impatient::new(stream);
     let stream: Box<dyn Connection> = match tls {

@@ -6,6 +6,7 @@ use std::net::Ipv4Addr;
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::{Request, State};
@@ -100,10 +101,9 @@ impl Server {
         self.port
     }
 
-    /// Serves until it is dropped.
-    pub async fn run(self) -> Result<(), Failure> {
-        let served = axum::serve(self.listener, self.app).await;
-        served.map_err(|error| Failure::from_operation_and_cause(msg!("player-serve-failed"), with_causes!(error)))
+    /// Serves until it is dropped. A paused player keeps its connection for as long as it likes.
+    pub async fn run(self) {
+        strongroom_net::web::serve_router(self.listener, self.app, Duration::MAX).await
     }
 }
 

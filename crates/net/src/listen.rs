@@ -1,10 +1,10 @@
 //! The acceptor: TCP to a verified caller.
 //!
-//! Handshakes run beside each other and each has a deadline, so that a silent caller does not hold up others. Beyond
-//! the limits new connections are closed at once. A refused handshake is told to the node, which counts it into the
-//! ledger by source and minute. What comes out is a connection that knows whose key is at the other end.
+//! Handshakes run beside each other and each has a deadline, so that a silent caller does not hold up others. Each address
+//! has a [share](crate::shares) of the handshakes, and each key one of the connections. A refused caller is told to the
+//! node, which counts it into the ledger by source and minute. What comes out is a connection that knows whose key is at
+//! the other end.
 
-use std::collections::HashMap;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
@@ -19,13 +19,16 @@ use strongroom_proto::status;
 use strongroom_types::{Cite, KeyHash, Reason, Refusal, UnixMillis, msg};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::task::{Id, JoinError, JoinSet};
+use tokio::task::JoinSet;
+use tokio::time::Sleep;
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
 use tonic::transport::{Server, server::Connected};
 use tonic::{Extensions, Status, service::Routes};
 
+use crate::open_files;
 use crate::pki::{PkiError, parse_facts, public_key_of_certificate};
+use crate::seats::{Seat, Seats, TELLING_TIME};
+use crate::shares::Shares;
 use crate::socket::Socket;
 use crate::tuning::{
     NetTuning, SEND_BYTES_MAX, SHARDS_SUFFIX, UNACKNOWLEDGED_BY_CLIENT_MAX, UNACKNOWLEDGED_MAX, tune_server,
@@ -39,11 +42,9 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 pub struct AcceptLimits {
     /// A handshake must be done within this.
     pub handshake_timeout: Duration,
-    /// Handshakes under way at once.
+    /// Handshakes under way at once; at most a thirty-second of the limit of open files.
     pub handshakes_max: usize,
-    /// Handshakes under way at once from one address, so that one caller cannot use up all of them.
-    pub handshakes_per_source_max: usize,
-    /// Connections at once, handshakes included.
+    /// Connections that are served at once; at most an eighth of the limit of open files.
     pub connections_max: usize,
     /// Encrypted bytes that one connection may buffer. All connections may reach it at once, where nobody reads.
     pub unsent_bytes_max: usize,
@@ -63,8 +64,7 @@ impl Default for AcceptLimits {
     fn default() -> Self {
         Self {
             handshake_timeout: Duration::from_secs(10),
-            handshakes_max: 256,
-            handshakes_per_source_max: 64,
+            handshakes_max: 320,
             connections_max: 2048,
             unsent_bytes_max: 128 << 10,
             unacknowledged_max: UNACKNOWLEDGED_BY_CLIENT_MAX,
@@ -90,8 +90,10 @@ pub enum HandshakeFault {
     TimedOut,
     /// The caller offered no protocol of this port. A node with other rules offers none.
     OtherProtocol,
-    /// Too many connections or handshakes already.
-    Overloaded,
+    /// The address has its share of the handshakes. Before TLS stands, nothing can tell it so.
+    TooManyHandshakes,
+    /// The key has its share of the connections.
+    TooManyConnections,
     /// Anything else: no TLS at all, another version, a broken connection.
     Other(String),
 }
@@ -104,7 +106,8 @@ impl std::fmt::Display for HandshakeFault {
             Self::WrongAuthority => f.write_str("the certificate is not of the authority of this port"),
             Self::OtherProtocol => f.write_str("the caller has another protocol, or is a node with other rules"),
             Self::TimedOut => f.write_str("the handshake took too long"),
-            Self::Overloaded => f.write_str("there are too many connections"),
+            Self::TooManyHandshakes => f.write_str("the address has its share of the handshakes"),
+            Self::TooManyConnections => f.write_str("the key has its share of the connections"),
             Self::Other(detail) => f.write_str(detail),
         }
     }
@@ -125,16 +128,23 @@ pub struct PeerIdentity {
     pub certificate_not_after: UnixMillis,
 }
 
-/// Whose request this is. `UNAUTHENTICATED` if the request did not come through [`verified_connections`].
+/// What each request knows of its connection. Only [`caller_identity`] opens it, so no service can overlook a refusal.
+#[derive(Clone, Debug)]
+pub struct Admission(Result<PeerIdentity, Refusal>);
+
+/// Whose request this is. `OVERLOADED` if its connection is beyond the key's share, and `UNAUTHENTICATED` if it did not
+/// come through [`verified_connections`].
 pub fn caller_identity(request: &Extensions) -> Result<PeerIdentity, Status> {
-    request.get::<PeerIdentity>().cloned().ok_or_else(|| {
-        status::from_refusal(&Refusal::new(
+    match request.get() {
+        Some(Admission(Ok(identity))) => Ok(identity.clone()),
+        Some(Admission(Err(refusal))) => Err(status::from_refusal(refusal)),
+        None => Err(status::from_refusal(&Refusal::new(
             Reason::Unauthenticated,
             Cite::NONE,
             msg!("connection-certificate-missing"),
             msg!("hint-use-client-certificate"),
-        ))
-    })
+        ))),
+    }
 }
 
 /// Answers the calls on `connections` until `stop` comes, and then those under way. Nothing here is generic, so HTTP/2 is
@@ -161,9 +171,9 @@ pub fn verified_connections(
         listener,
         tls: TlsAcceptor::from(tls),
         limits,
-        connections: Arc::new(Semaphore::new(limits.connections_max)),
+        seats: Seats::new(limits.connections_max.min(open_files::one_part_in(8))),
+        handshake_shares: Shares::new(limits.handshakes_max.min(open_files::one_part_in(32))),
         handshakes: JoinSet::new(),
-        sources: Sources::default(),
         refused: Box::new(refused),
     };
     futures::stream::unfold(acceptor, |mut acceptor| async move {
@@ -172,65 +182,79 @@ pub fn verified_connections(
     })
 }
 
+/// The next connection and its address. A want of descriptors passes when connections end, so this waits it out.
+pub async fn accept_next(listener: &TcpListener) -> (TcpStream, SocketAddr) {
+    loop {
+        match listener.accept().await {
+            // A socket for both families shows a caller of IPv4 as `::ffff:192.0.2.4`.
+            Ok((stream, address)) => return (stream, SocketAddr::new(address.ip().to_canonical(), address.port())),
+            Err(error) => pause_after_accept_error(&error).await,
+        }
+    }
+}
+
 struct Acceptor {
     listener: TcpListener,
     tls: TlsAcceptor,
     limits: AcceptLimits,
-    connections: Arc<Semaphore>,
-    handshakes: JoinSet<Result<TlsConnection, HandshakeFault>>,
-    sources: Sources,
+    seats: Seats<KeyHash>,
+    handshake_shares: Shares<IpAddr>,
+    handshakes: JoinSet<Result<Verified, RefusedHandshake>>,
     refused: Box<dyn Fn(RefusedHandshake) + Send + Sync>,
+}
+
+/// A finished handshake.
+struct Verified {
+    stream: TlsStream<Socket>,
+    identity: PeerIdentity,
 }
 
 impl Acceptor {
     async fn next_verified_connection(&mut self) -> TlsConnection {
         loop {
             tokio::select! {
-                accepted = self.listener.accept() => match accepted {
-                    Ok((stream, address)) => self.start_handshake(stream, address),
-                    Err(error) => pause_after_accept_error(&error).await,
-                },
-                Some(done) = self.handshakes.join_next_with_id() => {
-                    if let Some(connection) = self.finish_handshake(done) {
-                        return connection;
+                // A finished handshake has given back its place, so it is seated before any new connection comes.
+                biased;
+                Some(done) = self.handshakes.join_next() => match done {
+                    Ok(Ok(verified)) => {
+                        if let Some(connection) = self.seat_connection(verified) {
+                            return connection;
+                        }
                     }
-                }
+                    Ok(Err(RefusedHandshake { source, why })) => self.report_refused_handshake(source, why),
+                    Err(error) => tracing::warn!(%error, "a handshake was broken off"),
+                },
+                (stream, address) = accept_next(&self.listener) => self.start_handshake(stream, address),
             }
         }
     }
 
     fn start_handshake(&mut self, stream: TcpStream, address: SocketAddr) {
-        // A socket for both families shows a caller of IPv4 as `::ffff:192.0.2.4`.
-        let address = SocketAddr::new(address.ip().to_canonical(), address.port());
         let source = address.ip();
-        let full = self.handshakes.len() >= self.limits.handshakes_max
-            || self.sources.handshake_count(source) >= self.limits.handshakes_per_source_max;
-        let permit = Arc::clone(&self.connections).try_acquire_owned();
-        let (false, Ok(permit)) = (full, permit) else {
-            self.report_refused_handshake(source, HandshakeFault::Overloaded);
+        let Ok(place) = self.handshake_shares.take(source) else {
+            self.report_refused_handshake(source, HandshakeFault::TooManyHandshakes);
             return;
         };
-        let handshake = shake_hands(self.tls.clone(), stream, address, self.limits, permit);
-        let task = self.handshakes.spawn(await_handshake_with_timeout(self.limits.handshake_timeout, handshake));
-        self.sources.add_handshake(task.id(), source);
+        let handshake = shake_hands(self.tls.clone(), stream, address, self.limits);
+        let handshake = tokio::time::timeout(self.limits.handshake_timeout, handshake);
+        self.handshakes.spawn(async move {
+            let outcome = handshake.await.unwrap_or(Err(HandshakeFault::TimedOut));
+            drop(place);
+            outcome.map_err(|why| RefusedHandshake { source, why })
+        });
     }
 
-    fn finish_handshake(
-        &mut self,
-        done: Result<(Id, Result<TlsConnection, HandshakeFault>), JoinError>,
-    ) -> Option<TlsConnection> {
-        let (task, outcome) = match done {
-            Ok(done) => done,
-            Err(error) => (error.id(), Err(HandshakeFault::Other("the handshake was broken off".to_owned()))),
-        };
-        let source = self.sources.remove_handshake(task)?;
-        match outcome {
-            Ok(connection) => Some(connection),
-            Err(why) => {
-                self.report_refused_handshake(source, why);
-                None
-            }
+    fn seat_connection(&self, Verified { stream, identity }: Verified) -> Option<TlsConnection> {
+        let seat = self.seats.take(identity.key);
+        let is_served = seat.as_ref().is_some_and(|seat| seat.refusal.is_none());
+        if is_served {
+            return Some(TlsConnection { stream, identity, seat: seat?, deadline: None });
         }
+        self.report_refused_handshake(identity.address.ip(), HandshakeFault::TooManyConnections);
+        let deadline = Some(Box::pin(tokio::time::sleep(TELLING_TIME)));
+        let connection = TlsConnection { stream, identity, seat: seat?, deadline };
+        // The protocol of shards has no word for this refusal.
+        (!connection.carries_shards()).then_some(connection)
     }
 
     fn report_refused_handshake(&self, source: IpAddr, why: HandshakeFault) {
@@ -239,55 +263,18 @@ impl Acceptor {
     }
 }
 
-/// Where the handshakes under way come from.
-#[derive(Default)]
-struct Sources {
-    by_task: HashMap<Id, IpAddr>,
-    counts: HashMap<IpAddr, usize>,
-}
-
-impl Sources {
-    fn handshake_count(&self, source: IpAddr) -> usize {
-        self.counts.get(&source).copied().unwrap_or(0)
-    }
-
-    fn add_handshake(&mut self, task: Id, source: IpAddr) {
-        self.by_task.insert(task, source);
-        *self.counts.entry(source).or_insert(0) += 1;
-    }
-
-    fn remove_handshake(&mut self, task: Id) -> Option<IpAddr> {
-        let source = self.by_task.remove(&task)?;
-        if let Some(count) = self.counts.get_mut(&source) {
-            *count -= 1;
-            if *count == 0 {
-                self.counts.remove(&source);
-            }
-        }
-        Some(source)
-    }
-}
-
-async fn await_handshake_with_timeout(
-    timeout: Duration,
-    handshake: impl Future<Output = Result<TlsConnection, HandshakeFault>>,
-) -> Result<TlsConnection, HandshakeFault> {
-    tokio::time::timeout(timeout, handshake).await.unwrap_or(Err(HandshakeFault::TimedOut))
-}
-
 async fn shake_hands(
     tls: TlsAcceptor,
     stream: TcpStream,
     address: SocketAddr,
     limits: AcceptLimits,
-    permit: OwnedSemaphorePermit,
-) -> Result<TlsConnection, HandshakeFault> {
+) -> Result<Verified, HandshakeFault> {
     tune_socket(&stream, limits.unacknowledged_max).map_err(|error| HandshakeFault::Other(error.to_string()))?;
     let stream = Socket::new(stream);
     let limited = |session: &mut ServerConnection| session.set_buffer_limit(Some(limits.unsent_bytes_max));
     let stream = tls.accept_with(stream, limited).await.map_err(|error| classify_handshake_error(&error))?;
     let identity = identity_from_certificate(&stream, address)?;
-    Ok(TlsConnection { stream, identity, _permit: permit })
+    Ok(Verified { stream, identity })
 }
 
 fn identity_from_certificate(stream: &TlsStream<Socket>, address: SocketAddr) -> Result<PeerIdentity, HandshakeFault> {
@@ -344,8 +331,9 @@ async fn pause_after_accept_error(error: &io::Error) {
 pub struct TlsConnection {
     stream: TlsStream<Socket>,
     identity: PeerIdentity,
-    /// Held for as long as the connection stands.
-    _permit: OwnedSemaphorePermit,
+    seat: Seat<KeyHash>,
+    /// The end of a connection that is open only to be refused.
+    deadline: Option<Pin<Box<Sleep>>>,
 }
 
 impl TlsConnection {
@@ -363,15 +351,21 @@ impl TlsConnection {
 }
 
 impl Connected for TlsConnection {
-    type ConnectInfo = PeerIdentity;
+    type ConnectInfo = Admission;
 
-    fn connect_info(&self) -> PeerIdentity {
-        self.identity.clone()
+    fn connect_info(&self) -> Admission {
+        match &self.seat.refusal {
+            None => Admission(Ok(self.identity.clone())),
+            Some(refusal) => Admission(Err(refusal.clone())),
+        }
     }
 }
 
 impl AsyncRead for TlsConnection {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        if self.deadline.as_mut().is_some_and(|deadline| deadline.as_mut().poll(cx).is_ready()) {
+            return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
+        }
         Pin::new(&mut self.stream).poll_read(cx, buf)
     }
 }

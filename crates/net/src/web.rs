@@ -2,38 +2,27 @@
 //! nothing secret may go this way. Sizes, times and the number of connections are bounded.
 
 mod client;
+mod connections;
 mod range;
 
-use std::{collections::BTreeMap, error::Error, net::IpAddr, sync::Arc, time::Duration};
+use std::{error::Error, sync::Arc, time::Duration};
 
+use axum::{Router, body::Body, extract::Request};
 use bytes::Bytes;
-use http::{Method, Request, Response, header};
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::{body::Incoming, server, service::service_fn};
-use hyper_util::rt::{TokioIo, TokioTimer};
-use tokio::{
-    net::{TcpListener, TcpStream},
-    sync::Semaphore,
-    task::JoinSet,
-    time::timeout,
-};
+use http::{Method, Response, StatusCode, header};
+use http_body_util::{BodyExt, Limited};
+use tokio::{net::TcpListener, sync::Semaphore, time::timeout};
 
 pub use client::{WebError, client_builder_for_url, fetch_body, post_following_redirects, send_without_redirects};
+pub use connections::{CONNECTION_TIME_MAX, refusing_router, serve_router};
 pub use range::parse_range;
 
 pub const TEXT: &str = "text/plain; charset=utf-8";
 
 const BODY_BYTES_MAX: usize = 64 << 10;
-const CONNECTIONS_MAX: usize = 128;
-/// One stranger must not take them all.
-const CONNECTIONS_PER_ADDRESS_MAX: usize = 16;
 /// Answers that are made at once. Strangers must not take the threads that ingest needs.
 const ANSWERS_MAX: usize = 2;
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// Ends a connection whose other side reads nothing.
-const CONNECTION_TIME_MAX: Duration = Duration::from_secs(300);
-/// The pause after a connection could not be taken, as when no more files can be opened.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Debug)]
 pub struct Reply {
@@ -62,39 +51,16 @@ type AnyError = Box<dyn Error + Send + Sync>;
 
 /// Serves for ever. The connections end when this is dropped.
 pub async fn serve(listener: TcpListener, answerer: RequestHandler) {
-    let mut connections = JoinSet::new();
     let turns = Arc::new(Semaphore::new(ANSWERS_MAX));
-    let mut shares = BTreeMap::<IpAddr, Arc<()>>::new();
-    loop {
-        tokio::select! {
-            Some(_) = connections.join_next() => {}
-            accepted = listener.accept(), if connections.len() < CONNECTIONS_MAX => match accepted {
-                Ok((stream, from)) => {
-                    shares.retain(|_, share| Arc::strong_count(share) > 1);
-                    let share = shares.entry(from.ip()).or_default();
-                    if Arc::strong_count(share) <= CONNECTIONS_PER_ADDRESS_MAX {
-                        connections.spawn(serve_connection(stream, Arc::clone(&answerer), Arc::clone(&turns), Arc::clone(share)));
-                    }
-                }
-                Err(_) => tokio::time::sleep(ACCEPT_PAUSE).await,
-            },
-        }
-    }
-}
-
-async fn serve_connection(stream: TcpStream, answerer: RequestHandler, turns: Arc<Semaphore>, _share: Arc<()>) {
-    let service = service_fn(move |request| respond(request, Arc::clone(&answerer), Arc::clone(&turns)));
-    let mut http = server::conn::http1::Builder::new();
-    http.timer(TokioTimer::new()).header_read_timeout(TIMEOUT).max_buf_size(BODY_BYTES_MAX);
-    // A connection that breaks is the caller's matter.
-    let _ = timeout(CONNECTION_TIME_MAX, http.serve_connection(TokioIo::new(stream), service)).await;
+    let router = Router::new().fallback(move |request| respond(request, Arc::clone(&answerer), Arc::clone(&turns)));
+    serve_router(listener, router, CONNECTION_TIME_MAX).await
 }
 
 async fn respond(
-    request: Request<Incoming>,
+    request: Request,
     answerer: RequestHandler,
     turns: Arc<Semaphore>,
-) -> Result<Response<Full<Bytes>>, http::Error> {
+) -> Result<Response<Body>, StatusCode> {
     let (head, body) = request.into_parts();
     let body = timeout(TIMEOUT, read_whole_body(body)).await.ok().and_then(Result::ok);
     let turn = turns.acquire_owned().await;
@@ -113,7 +79,8 @@ async fn respond(
         .header(header::CONTENT_TYPE, reply.content_type)
         // Even a full tile changes when a cluster is restored from a backup.
         .header(header::CACHE_CONTROL, "no-cache")
-        .body(Full::new(reply.body))
+        .body(Body::from(reply.body))
+        .map_err(|_| StatusCode::INTERNAL_SERVER_ERROR)
 }
 
 async fn read_whole_body(body: impl hyper::body::Body<Error: Into<AnyError>>) -> Result<Bytes, AnyError> {
@@ -136,7 +103,7 @@ mod tests {
         };
         tokio::spawn(serve(listener, Arc::new(twice)));
         let mut idle = Vec::new();
-        for _ in 0..2 * CONNECTIONS_MAX {
+        for _ in 0..2 * connections::CONNECTIONS_MAX {
             let socket = TcpSocket::new_v4().unwrap();
             socket.bind(([127, 0, 0, 2], 0).into()).unwrap();
             idle.push(socket.connect(address).await.unwrap());

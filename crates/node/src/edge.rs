@@ -41,10 +41,12 @@ use tonic::{Extensions, Request, Response, Status, metadata::MetadataMap};
 
 use crate::{
     budget::Budget,
+    calls::Calls,
     metrics,
     node::Node,
     refusals::{AtEdge, Refusals},
     streams::Streams,
+    turns::Turns,
 };
 
 pub(crate) use signing::Intercepted;
@@ -59,6 +61,9 @@ pub(crate) struct Edge {
     pub(crate) refusals: Arc<Refusals>,
     pub(crate) streams: Arc<Streams>,
     pub(crate) budget: Arc<Budget>,
+    pub(crate) calls: Calls,
+    pub(crate) previews: Arc<Turns>,
+    pub(crate) rehearsals: Arc<Turns>,
 }
 
 /// A caller, identified by the key from the TLS handshake or by the key of their console login. The rows say which
@@ -118,7 +123,15 @@ impl From<Act> for Reading {
 
 impl Edge {
     pub(crate) fn new(node: Arc<Node>, refusals: Arc<Refusals>, budget: Arc<Budget>) -> Self {
-        Self { node, refusals, streams: Arc::default(), budget }
+        Self {
+            node,
+            refusals,
+            streams: Arc::default(),
+            budget,
+            calls: Calls::default(),
+            previews: Arc::new(Turns::new(2)),
+            rehearsals: Arc::new(Turns::new(1)),
+        }
     }
 
     fn catalog(&self) -> &Arc<dyn Catalog> {

@@ -24,7 +24,7 @@ use axum::{
 use futures::{StreamExt as _, stream};
 use http_body::Body as _;
 use strongroom_types::msg;
-use tokio::sync::{Mutex, Semaphore};
+use tokio::sync::Mutex;
 use tonic::Code;
 
 use api::Pieces;
@@ -35,31 +35,33 @@ pub(crate) use api::JsonApi;
 
 /// After an early answer, the rest of a body is discarded until it is silent for this long.
 const DISCARD_SILENCE_MAX: Duration = Duration::from_secs(30);
-/// So many bodies are discarded at once. Callers who were refused get that too, outside the memory budget.
-static DISCARDS: Semaphore = Semaphore::const_new(256);
 
 /// Passes gRPC on, and answers everything else.
 pub(crate) async fn serve_or_pass_to_grpc(State(api): State<JsonApi>, request: Request, next: Next) -> Response {
     let kind = header_text(request.headers(), header::CONTENT_TYPE);
     if request.version() == Version::HTTP_2 && kind.starts_with("application/grpc") && !kind.contains("grpc-web") {
-        return next.run(request).await;
+        return crate::calls::run_within_share(State(api.edge.calls), request, next).await;
     }
     // A stream's refusal comes inside a successful answer.
     let is_stream = kind.starts_with("application/connect+") || request.method() == Method::PUT;
     let (head, body) = request.into_parts();
     let rest = Arc::new(Mutex::new(body_stream_detecting_cutoff(&head, body).fuse()));
     let mut lent = Arc::clone(&rest).lock_owned().await;
-    let answer =
-        Box::pin(api.dispatch_request(&head, stream::poll_fn(move |context| lent.poll_next_unpin(context)).boxed()))
-            .await;
+    let body = stream::poll_fn(move |context| lent.poll_next_unpin(context)).boxed();
+    let place = match api.edge.calls.take_place(&head.extensions) {
+        Ok(place) => Arc::new(place),
+        Err(refused) => return with_nosniff(Error::from(refused).into_localized_response(&head.headers)),
+    };
+    let answer = Box::pin(api.dispatch_request(&head, body)).await;
     // Java reads no answer before it has sent everything, and hangs if the stream is reset. So the rest is read away,
-    // once the handler has let go of the body.
+    // once the handler has let go of the body. That is outside the memory budget, and the call keeps its place meanwhile.
     if answer.is_err() || is_stream {
         let streams = Arc::clone(&api.edge.streams);
+        let place = Arc::clone(&place);
         let discarding = tokio::spawn(async move {
+            let _place = place;
             let discard = async {
                 let mut rest = rest.lock().await;
-                let Ok(_permit) = DISCARDS.try_acquire() else { return };
                 while let Ok(Some(Ok(_))) = tokio::time::timeout(DISCARD_SILENCE_MAX, rest.next()).await {}
             };
             tokio::select! { () = discard => {}, () = streams.wait_for_stop_signal() => {} }
@@ -69,7 +71,11 @@ pub(crate) async fn serve_or_pass_to_grpc(State(api): State<JsonApi>, request: R
             let _ = discarding.await;
         }
     }
-    let mut response = answer.unwrap_or_else(|error| error.into_localized_response(&head.headers));
+    let response = answer.unwrap_or_else(|error| error.into_localized_response(&head.headers));
+    crate::calls::hold_until_sent(with_nosniff(response), place)
+}
+
+fn with_nosniff(mut response: Response) -> Response {
     response.headers_mut().insert(header::X_CONTENT_TYPE_OPTIONS, "nosniff".parse().expect("a header's value"));
     response
 }

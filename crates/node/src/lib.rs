@@ -29,10 +29,12 @@ mod handlers;
 mod peer;
 mod tiles;
 
+mod calls;
 mod edge;
 mod incomplete;
 mod node_headers;
 mod streams;
+mod turns;
 mod unknown;
 
 mod disk_states;

@@ -14,11 +14,12 @@ use strongroom_custody::field::station::{Concern, StationRow};
 use strongroom_custody::indexes::{self, Progress};
 use strongroom_custody::item::quota::QuotaUsage;
 use strongroom_metastore::{MetastoreMetrics, RaftRole};
+use strongroom_net::web;
 use strongroom_proto::cluster::{LineStatus, Upgrade};
 use strongroom_shardstore::{DiskStat, DiskState};
 use strongroom_topology::{FaultKind, ScrubRow};
 use strongroom_types::{NodeId, Reason, UnixMillis};
-use tokio::{net::TcpListener, sync::watch};
+use tokio::net::TcpListener;
 
 use crate::{line_states, ready::Ready};
 
@@ -69,23 +70,12 @@ pub(crate) fn drain_histograms() {
     }
 }
 
-/// Answers `/metrics` and `/health/ready` until the node stops.
-pub(crate) async fn serve_metrics_and_readiness(
-    listener: TcpListener,
-    handle: PrometheusHandle,
-    ready: Arc<Ready>,
-    mut stop: watch::Receiver<bool>,
-) {
-    let page = handle.clone();
+/// Answers `/metrics` and `/health/ready` for ever.
+pub(crate) async fn serve_metrics_and_readiness(listener: TcpListener, handle: PrometheusHandle, ready: Arc<Ready>) {
     let router = Router::new()
-        .route("/metrics", routing::get(move || std::future::ready(page.render())))
+        .route("/metrics", routing::get(move || std::future::ready(handle.render())))
         .route("/health/ready", routing::get(move || std::future::ready(ready.probe_response())));
-    let stopped = async move {
-        let _ = stop.wait_for(|stop| *stop).await;
-    };
-    if let Err(error) = axum::serve(listener, router).with_graceful_shutdown(stopped).await {
-        tracing::error!(%error, "metrics are no longer served");
-    }
+    web::serve_router(listener, router, web::CONNECTION_TIME_MAX).await
 }
 
 pub(crate) fn count_refusal(reason: Reason) {

@@ -131,10 +131,12 @@ impl Shards {
 struct CallingNode(NodeId);
 
 async fn authenticate_peer_call(State(gate): State<Gate>, mut request: HttpRequest, next: Next) -> Response {
-    let identity = request.extensions().get::<PeerIdentity>();
-    let shown = identity.map(|identity| (identity.key, identity.address.ip()));
-    let caller = identity.and_then(|identity| gate.identify_node(identity));
-    let held = shown.map(|(key, _)| gate.member.joining.empty_claim_for_call(key));
+    let identity = match caller_identity(request.extensions()) {
+        Ok(identity) => identity,
+        Err(refused) => return refused.into_http(),
+    };
+    let caller = gate.identify_node(&identity);
+    let held = gate.member.joining.empty_claim_for_call(identity.key);
     let is_open = BY_STORAGE_NODES.iter().chain(&BY_STRANGERS).any(|path| *path == request.uri().path());
     match caller {
         Some(caller) if !is_open && !gate.is_catalogue_node(caller) => {
@@ -148,14 +150,10 @@ async fn authenticate_peer_call(State(gate): State<Gate>, mut request: HttpReque
         }
         None if BY_STRANGERS.contains(&request.uri().path()) => {
             // The caller is not a registered node yet, so its message has stricter bounds.
-            if let Some(held) = &held {
-                request = bodies::with_time_and_memory_limits(held, request);
-            }
+            request = bodies::with_time_and_memory_limits(&held, request);
         }
         None => {
-            if let Some((_, source)) = shown {
-                gate.refusals.count_peer_refusal(source, PeerFault::Stranger);
-            }
+            gate.refusals.count_peer_refusal(identity.address.ip(), PeerFault::Stranger);
             return unknown_caller_status().into_http();
         }
     }

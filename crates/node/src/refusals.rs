@@ -1,7 +1,8 @@
 //! Records refusals that are decided outside `apply`, by submitting a command for them (G9).
 //!
-//! Refusals of known callers go through a bounded queue, so a caller who floods it waits. Refusals of callers without a
-//! known key are only counted: each address gets one record a minute, so that unknown callers cannot flood the ledger.
+//! Refusals of known callers go through a queue of which each has a share, so a caller who floods it waits. Refusals of
+//! callers without a known key are only counted: each address gets one record a minute, so that unknown callers
+//! cannot flood the ledger.
 
 use std::{
     collections::BTreeMap,
@@ -12,7 +13,10 @@ use std::{
 
 use strongroom_custody::{Actor, organisation::register::NoteRefusal};
 use strongroom_engine::Catalog;
-use strongroom_net::listen::{HandshakeFault, RefusedHandshake};
+use strongroom_net::{
+    listen::{HandshakeFault, RefusedHandshake},
+    shares::{Place, Shares},
+};
 use strongroom_profile::act::Act;
 use strongroom_types::{ErrorKind, ItemId, KeyHash, NodeId, Reason, Refusal, Rule, msg};
 use tokio::sync::{mpsc, watch};
@@ -30,9 +34,13 @@ const CALL_CHARS_MAX: usize = 200;
 
 /// Collects refusals for [`keep_committing_refusals`].
 pub(crate) struct Refusals {
-    queue: mpsc::Sender<NoteRefusal>,
+    queue: mpsc::Sender<Queued>,
+    queue_shares: Shares<KeyHash>,
     counted: Mutex<Counted>,
 }
+
+/// A refusal, and its place in its caller's share of the queue.
+type Queued = (NoteRefusal, Place<KeyHash>);
 
 /// Refusals without a known caller since the last record, by address and fault.
 #[derive(Default)]
@@ -75,12 +83,12 @@ impl PeerFault {
 
 impl Refusals {
     /// An empty queue, and its other end for [`keep_committing_refusals`].
-    pub(crate) fn new() -> (Arc<Self>, mpsc::Receiver<NoteRefusal>) {
+    pub(crate) fn new() -> (Arc<Self>, mpsc::Receiver<Queued>) {
         let (queue, waiting) = mpsc::channel(QUEUE);
-        (Arc::new(Self { queue, counted: Mutex::default() }), waiting)
+        (Arc::new(Self { queue, queue_shares: Shares::new(QUEUE), counted: Mutex::default() }), waiting)
     }
 
-    /// Queues the refusal of an authenticated caller, and waits if the queue is full. Only refusals by a rule are
+    /// Queues the refusal of an authenticated caller, and waits if it has its share. Only refusals by a rule are
     /// custody events, not those that ask for a retry or a corrected request. Nor is showing a disposed item: any old
     /// list names some.
     pub(crate) async fn queue_for_ledger(&self, at: AtEdge<'_>, refusal: &Refusal) {
@@ -97,7 +105,8 @@ impl Refusals {
             refusal: refusal.clone(),
             item: at.item,
         };
-        if self.queue.send(note).await.is_err() {
+        let place = self.queue_shares.wait_and_take(at.key).await;
+        if self.queue.send((note, place)).await.is_err() {
             tracing::error!(act = at.act.name(), reason = %refusal.reason, "refusal not recorded: the node is stopping");
         }
     }
@@ -109,8 +118,11 @@ impl Refusals {
             | HandshakeFault::Expired
             | HandshakeFault::WrongAuthority
             | HandshakeFault::OtherProtocol
-            | HandshakeFault::TimedOut
-            | HandshakeFault::Overloaded => refused.why.to_string(),
+            | HandshakeFault::TimedOut => refused.why.to_string(),
+            HandshakeFault::TooManyHandshakes | HandshakeFault::TooManyConnections => {
+                crate::metrics::count_refusal(Reason::Overloaded);
+                refused.why.to_string()
+            }
             // The error's own text is dropped, because its variety is unbounded.
             HandshakeFault::Other(_) => "the handshake failed".to_owned(),
         };
@@ -173,13 +185,13 @@ pub(crate) async fn keep_committing_refusals(
     catalog: Arc<dyn Catalog>,
     node: NodeId,
     refusals: Arc<Refusals>,
-    mut waiting: mpsc::Receiver<NoteRefusal>,
+    mut waiting: mpsc::Receiver<Queued>,
     mut stop: watch::Receiver<bool>,
 ) {
     let mut minute = tokio::time::interval(MINUTE);
     loop {
         tokio::select! {
-            Some(note) = waiting.recv() => commit_refusal_with_retry(&*catalog, node, note).await,
+            Some((note, _place)) = waiting.recv() => commit_refusal_with_retry(&*catalog, node, note).await,
             _ = minute.tick() => {
                 for note in refusals.drain_counts_as_notes() {
                     commit_refusal_with_retry(&*catalog, node, note).await;
@@ -189,7 +201,7 @@ pub(crate) async fn keep_committing_refusals(
         }
     }
     waiting.close();
-    while let Some(note) = waiting.recv().await {
+    while let Some((note, _place)) = waiting.recv().await {
         commit_refusal_with_retry(&*catalog, node, note).await;
     }
     for note in refusals.drain_counts_as_notes() {
@@ -210,6 +222,8 @@ pub(crate) async fn commit_refusal_with_retry(catalog: &dyn Catalog, node: NodeI
 
 #[cfg(test)]
 mod tests {
+    use futures::FutureExt as _;
+
     use super::*;
 
     fn sample_call_context(act: Act) -> AtEdge<'static> {
@@ -226,9 +240,21 @@ mod tests {
         refusals.queue_for_ledger(sample_call_context(Act::ItemShow), &sample_refusal(Reason::NotFound)).await;
         refusals.queue_for_ledger(sample_call_context(Act::ItemShow), &sample_refusal(Reason::NoLeader)).await;
         refusals.queue_for_ledger(sample_call_context(Act::ItemShow), &sample_refusal(Reason::OutsideUnit)).await;
-        let note = waiting.try_recv().expect("one");
+        let (note, _) = waiting.try_recv().expect("one");
         assert_eq!((note.act, note.count, note.refusal.reason), (Act::ItemShow, 1, Reason::OutsideUnit));
         assert!(waiting.try_recv().is_err());
+    }
+
+    #[test]
+    fn a_caller_who_floods_the_queue_waits_and_another_does_not() {
+        let (refusals, _waiting) = Refusals::new();
+        let refusal = sample_refusal(Reason::OutsideUnit);
+        let is_queued = |key: u8| {
+            let at = AtEdge { key: KeyHash::new([key; 32]), ..sample_call_context(Act::ItemShow) };
+            refusals.queue_for_ledger(at, &refusal).now_or_never().is_some()
+        };
+        assert_eq!((0..QUEUE).position(|_| !is_queued(1)), Some(QUEUE.div_ceil(5)));
+        assert!(is_queued(2));
     }
 
     #[tokio::test]

@@ -19,7 +19,7 @@ use strongroom_metastore::{
     catalog::{MachineApplier, RaftCatalog, VoterSecrets},
     signers::ClusterSigners,
 };
-use strongroom_net::{listen::AcceptLimits, pki, tuning::NetTuning};
+use strongroom_net::{listen::AcceptLimits, open_files, pki, tuning::NetTuning};
 use strongroom_shardstore::file_system_space;
 use strongroom_topology::{NodeKind, NodeRow};
 use strongroom_types::{msg, rows::Rows};
@@ -93,6 +93,11 @@ fn run_either_kind_boxed(
     mut shutdown: BoxFuture<'_, ()>,
 ) -> LocalBoxFuture<'_, anyhow::Result<Ended>> {
     Box::pin(async move {
+        let limit = open_files::raise_limit();
+        if limit < open_files::LIMIT_WANTED {
+            let wanted = open_files::LIMIT_WANTED;
+            tracing::warn!(limit, wanted, "the hard limit of open files is low, so the node takes fewer connections");
+        }
         offline::migration::finish_interrupted_switch(&config)?;
         kind::mark_former_storage(&config);
         let ended = if kind::is_storage_node(&config)? {
@@ -132,10 +137,7 @@ async fn run_catalogue_node(
         jobs.spawn("tiles", crate::tiles::serve(listener, Arc::clone(&node)));
     }
     if let (Some(listener), Some(handle)) = (listeners.metrics, metrics_handle) {
-        jobs.spawn_finite(
-            "metrics",
-            metrics::serve_metrics_and_readiness(listener, handle, Arc::clone(&node.ready), stopped.clone()),
-        );
+        jobs.spawn("metrics", metrics::serve_metrics_and_readiness(listener, handle, Arc::clone(&node.ready)));
     }
 
     let budget = Budget::new_with_background_memory(

@@ -111,12 +111,9 @@ pub(crate) async fn run(
     };
     let mut clients = tokio::spawn(client_port.serve(stopped.clone()));
     let mut peers = tokio::spawn(peer_port.serve(stopped.clone()));
-    let jobs = Jobs::new(stopped.clone(), Arc::new(strongroom_metastore::abort_process));
+    let jobs = Jobs::new(stopped, Arc::new(strongroom_metastore::abort_process));
     if let (Some(listener), Some(handle)) = (listeners.metrics, metrics_handle) {
-        jobs.spawn_finite(
-            "metrics",
-            metrics::serve_metrics_and_readiness(listener, handle, Arc::clone(&node.member.ready), stopped),
-        );
+        jobs.spawn("metrics", metrics::serve_metrics_and_readiness(listener, handle, Arc::clone(&node.member.ready)));
     }
     if listeners.tiles.map(drop).is_some() {
         tracing::warn!("listen.tiles is not served: a storage node has no ledger");

@@ -12,7 +12,7 @@ use axum::{
 };
 use prost::Message;
 use prost_types::FileDescriptorSet;
-use strongroom_net::listen::PeerIdentity;
+use strongroom_net::listen::{PeerIdentity, caller_identity};
 use strongroom_profile::act::Act;
 use strongroom_proto::{DESCRIPTORS, handshake, status};
 use strongroom_types::{Joint, Reason, Refusal, Rule, msg};
@@ -38,11 +38,14 @@ enum Sends {
 
 /// Refuses calls that do not exist and callers who are not registered. Passes other calls on.
 pub(crate) async fn refuse_unknown_call_or_caller(State(edge): State<Edge>, request: Request, next: Next) -> Response {
+    let caller = match caller_identity(request.extensions()) {
+        Ok(caller) => caller,
+        Err(refused) => return refused.into_http(),
+    };
     let path = request.uri().path();
     let sends = known_methods().get(path);
     if sends.is_some() || !path.starts_with(OURS) {
         let span = tracing::info_span!("rpc", method = path);
-        let Some(caller) = request.extensions().get::<PeerIdentity>().cloned() else { return next.run(request).await };
         if sends.is_some()
             && let Err(refused) = edge.admit_caller(&caller).await
         {
@@ -57,10 +60,8 @@ pub(crate) async fn refuse_unknown_call_or_caller(State(edge): State<Edge>, requ
     }
     let refusal = no_such_call_refusal(path);
     metrics::count_refusal(refusal.reason);
-    if refusal.reason == Reason::NoSuchAct
-        && let Some(caller) = request.extensions().get::<PeerIdentity>()
-    {
-        record_unknown_call(&edge, caller, path, &refusal).await;
+    if refusal.reason == Reason::NoSuchAct {
+        record_unknown_call(&edge, &caller, path, &refusal).await;
     }
     status::from_refusal(&refusal).into_http()
 }

@@ -68,5 +68,5 @@ pub async fn run(config: Config, cluster: ClusterConnection) -> Result<Infallibl
     spawn_detached_thread(move || migrating.spool.encrypt_plaintext_copies());
     tokio::spawn(sender::reconcile_sealed_copies_daily(Arc::clone(&service)));
     tokio::spawn(Arc::clone(&service).keep_syncing_with_cluster());
-    Err(wall::serve(service, listener).await)
+    wall::serve(service, listener).await
 }

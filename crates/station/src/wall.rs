@@ -14,6 +14,7 @@ use strongroom_client::Failure;
 use strongroom_files::file;
 use strongroom_i18n::Lang;
 use strongroom_i18n::units::format_short_size;
+use strongroom_net::web;
 use strongroom_types::{Message, msg};
 use tokio::net::TcpListener;
 
@@ -67,14 +68,9 @@ pub(crate) async fn listen(config: &Config) -> Result<TcpListener, Failure> {
     Ok(listener)
 }
 
-pub(crate) async fn serve(service: Arc<Service>, listener: TcpListener) -> Failure {
-    let address = service.config.wall;
-    let error = axum::serve(listener, Router::new().fallback(answer_request).with_state(service)).await.err();
-    Failure::failed(msg!(
-        "address-listen-failed",
-        address,
-        error = error.unwrap_or_else(|| io::ErrorKind::BrokenPipe.into())
-    ))
+pub(crate) async fn serve(service: Arc<Service>, listener: TcpListener) -> ! {
+    let router = Router::new().fallback(answer_request).with_state(service);
+    web::serve_router(listener, router, web::CONNECTION_TIME_MAX).await
 }
 
 async fn answer_request(With(service): With<Arc<Service>>, request: Request) -> Response {

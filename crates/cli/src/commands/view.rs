@@ -56,7 +56,7 @@ impl View {
         output.print_json_or_text(&json, |page| page.write_line(&address))?;
         output.warn(msg!("hint-open-in-player"));
         tokio::select! {
-            served = server.run() => served?,
+            () = server.run() => {}
             // A paused player keeps its connection for as long as it likes: nobody waits for it.
             () = signals::wait_for_termination() => {}
         }

@@ -1,49 +1,15 @@
-//! Limits that keep one PC from using up the console: a share of the connections, and an end for those that take nothing.
+//! Ends a connection whose browser takes nothing.
 
-use std::collections::HashMap;
 use std::io;
-use std::net::IpAddr;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
-const CONNECTIONS_MAX: usize = 900;
-/// An address gets another connection while so many are free for each that it has. One address, which may be a whole office behind
-/// a router, gets 180; each further greedy one gets fewer.
-const FREE_PER_HELD: usize = 4;
 /// How long a browser may take no byte. A paused player takes none, and its view lasts for half an hour.
 const TAKING_TIMEOUT: Duration = Duration::from_secs(35 * 60);
-
-/// Held for as long as a connection is open.
-pub(super) type Seat = Arc<()>;
-
-/// The open connections by address: each has a clone of its address's seat.
-#[derive(Default)]
-pub(super) struct Seats(HashMap<IpAddr, Seat>);
-
-impl Seats {
-    /// None where this address has its share.
-    pub(super) fn take_within_share(&mut self, from: IpAddr) -> Option<Seat> {
-        self.take_if_enough_free(from, FREE_PER_HELD)
-    }
-
-    /// For a gateway, which may have them all.
-    pub(super) fn take_ignoring_share(&mut self, from: IpAddr) -> Option<Seat> {
-        self.take_if_enough_free(from, 0)
-    }
-
-    fn take_if_enough_free(&mut self, from: IpAddr, free_per_held: usize) -> Option<Seat> {
-        let held = |seat: &Seat| Arc::strong_count(seat) - 1;
-        self.0.retain(|_, seat| held(seat) > 0);
-        let free = CONNECTIONS_MAX - self.0.values().map(held).sum::<usize>();
-        let seat = self.0.entry(from).or_default();
-        (held(seat) * free_per_held < free).then(|| Arc::clone(seat))
-    }
-}
 
 /// A stream whose writes fail when the other side has taken nothing for too long.
 pub(super) struct Impatient<S> {
@@ -102,18 +68,6 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
-
-    #[test]
-    fn greedy_addresses_leave_room_for_others_and_all_stay_within_the_bound() {
-        let mut seats = Seats::default();
-        let mut grab =
-            |last: u8| std::iter::from_fn(|| seats.take_within_share([10, 0, 0, last].into())).collect::<Vec<_>>();
-        let held: Vec<_> = (0..99).map(&mut grab).collect();
-        assert_eq!((held[0].len(), held[1].len(), held.concat().len()), (180, 144, CONNECTIONS_MAX));
-        assert!(held[12].len() >= 6, "a browser opens six");
-        drop(held);
-        assert_eq!(grab(0).len(), 180);
-    }
 
     #[tokio::test(start_paused = true)]
     async fn a_paused_player_goes_on_and_a_browser_that_takes_nothing_is_cut_off() {

@@ -83,7 +83,7 @@ pub(super) struct Running {
     /// The program whose output it reads.
     feeder: Option<Child>,
     log: Arc<Log>,
-    _server: JoinSet<Result<(), Failure>>,
+    _server: JoinSet<()>,
 }
 
 impl SessionItem<'_> {

@@ -310,13 +310,13 @@ async fn beyond_the_limits_callers_are_turned_away_at_once() {
     let pki = Pki::new();
     let tls = tls::server_config(pki.issue_server_certificate(), &trusted_authority(&pki.clients), fixed_tls_time())
         .expect("a server");
-    let limits = AcceptLimits { handshakes_per_source_max: 2, ..AcceptLimits::default() };
+    let limits = AcceptLimits { handshakes_max: 10, ..AcceptLimits::default() };
     let mut running = start_health_server(Callers::default(), tls, limits).await;
     let mut silent = Vec::new();
     for _ in 0..3 {
         silent.push(TcpStream::connect(running.address).await.expect("connects"));
     }
-    assert_eq!(running.next_refusal().await.1, HandshakeFault::Overloaded);
+    assert_eq!(running.next_refusal().await.1, HandshakeFault::TooManyHandshakes);
 
     let tls = tls::server_config(pki.issue_server_certificate(), &trusted_authority(&pki.clients), fixed_tls_time())
         .expect("a server");
@@ -332,8 +332,26 @@ async fn beyond_the_limits_callers_are_turned_away_at_once() {
         .channel_to_address(&address)
         .expect("an address");
     call_health_check(second).await.expect_err("one too many");
-    assert_eq!(running.next_refusal().await.1, HandshakeFault::Overloaded);
+    assert_eq!(running.next_refusal().await.1, HandshakeFault::TooManyConnections);
     call_health_check(first).await.expect("the first goes on");
+}
+
+#[tokio::test]
+async fn a_key_beyond_its_share_of_connections_is_told_so_and_another_key_gets_in() {
+    let pki = Pki::new();
+    let tls = tls::server_config(pki.issue_server_certificate(), &trusted_authority(&pki.clients), fixed_tls_time())
+        .expect("a server");
+    let limits = AcceptLimits { connections_max: 10, ..AcceptLimits::default() };
+    let address = start_health_server(Callers::default(), tls, limits).await.address.to_string();
+    let connect = |own| client_channels(own, &pki.clients).channel_to_address(&address).expect("an address");
+    let station = pki.issue_client_certificate("station");
+    let held = [connect(station.clone()), connect(station.clone())];
+    for channel in &held {
+        call_health_check(channel.clone()).await.expect("within its share");
+    }
+    let refused = call_health_check(connect(station)).await.expect_err("beyond its share");
+    assert!(refused.message().contains("share of the connections"), "{refused}");
+    call_health_check(connect(pki.issue_client_certificate("legal"))).await.expect("it has its own share");
 }
 
 #[tokio::test]

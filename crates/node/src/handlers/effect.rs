@@ -23,7 +23,7 @@ use strongroom_proto::{
     plan::{preview_effect_request::Call, *},
     rpc::ServesCall,
 };
-use tokio::{sync::Semaphore, time::Instant};
+use tokio::time::Instant;
 use tonic::Request;
 
 use super::{item_rights, prelude::*, rehearsal::build_intercepted_request};
@@ -35,9 +35,6 @@ const LISTED_MAX: usize = 50;
 /// After this time, no further item is compared.
 const COMPARING_MAX: Duration = Duration::from_secs(3);
 
-/// Previews take turns, so that they leave the node's other processors to uploads.
-static TURN: Semaphore = Semaphore::const_new(2);
-
 pub(super) async fn preview(
     caller: &Caller,
     head: &Request<()>,
@@ -47,7 +44,7 @@ pub(super) async fn preview(
     let Some(command) = capture_command_of_call(caller, head, convert::require_field("call", asked.call)?).await else {
         return Ok(preview_of_refused_command());
     };
-    let _turn = TURN.acquire().await.expect("it is never closed");
+    let _turn = caller.edge.previews.wait_for_turn(caller.key).await;
     caller.read_authorized(Act::WhoAmI, &command, dry_run_and_compare).await
 }
 

@@ -17,14 +17,10 @@ use strongroom_proto::{
     ingest::OpenUploadRequest, plan::*, rpc::ServesCall, status,
 };
 use strongroom_types::{IdempotencyKey, ItemDigest, Sha256Digest};
-use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
 use super::{prelude::*, rehearsal::build_intercepted_request};
 use crate::edge::{Edge, Intercepted, report_refusal_as_status, report_stop_as_status};
-
-/// Plans take turns, so that they leave the node's other processors to uploads.
-static TURN: Semaphore = Semaphore::const_new(1);
 
 #[tonic::async_trait]
 impl plan_service_server::PlanService for Edge {
@@ -37,7 +33,7 @@ impl plan_service_server::PlanService for Edge {
                 max = limits::STEPS_REHEARSED_MAX
             ))));
         }
-        let _turn = TURN.acquire().await.expect("it is never closed");
+        let _turn = self.rehearsals.wait_for_turn(caller.key).await;
         let mut commands = Vec::new();
         for step in steps {
             commands.push(Box::pin(intercept_step_command(&caller, &head, step)).await);

@@ -19,6 +19,7 @@ use super::{
     calls::{self, Call, Failed, Listed, Trusted},
 };
 use crate::{
+    calls::{Calls, run_within_share},
     directory::Directory,
     introduction, node_headers, peer,
     remote_shards::ShardPort,
@@ -30,15 +31,15 @@ pub(super) fn client_refusing_routes(node: NodeId, directory: Arc<Directory>, he
     let refuse = move || async move {
         let what = msg!("storage-node-serves-no-clients", node);
         let refusal = Refusal::new(Reason::NoLeader, Cite::NONE, what, msg!("hint-call-catalogue-node"));
-        let mut answer = status::from_refusal(&refusal).into_http::<axum::body::Body>();
-        node_headers::name_serving_nodes(answer.headers_mut(), &directory.nodes());
-        answer
+        status::from_refusal(&refusal).into_http::<axum::body::Body>()
     };
-    let name_release = middleware::map_response(|mut answer: HttpResponse| async move {
+    let add_headers = middleware::map_response(move |mut answer: HttpResponse| {
         handshake::name_own_release(answer.headers_mut());
-        answer
+        node_headers::name_serving_nodes(answer.headers_mut(), &directory.nodes());
+        std::future::ready(answer)
     });
-    Routes::from(health.into_axum_router().fallback(refuse).layer(name_release)).prepare()
+    let within_share = middleware::from_fn_with_state(Calls::default(), run_within_share);
+    Routes::from(health.into_axum_router().fallback(refuse).layer(within_share).layer(add_headers)).prepare()
 }
 
 pub(super) fn peer_routes(node: &Arc<Storage>) -> Router {

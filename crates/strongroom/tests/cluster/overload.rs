@@ -4,6 +4,7 @@
 
 mod calls;
 mod disks;
+mod shares;
 mod strangers;
 mod streams;
 

@@ -60,7 +60,8 @@ fn one_pc_does_not_get_every_connection(console: &Console, runtime: &Runtime) {
         stream.set_nonblocking(false).map(|()| stream)
     };
     let mut held: Vec<_> = (0..200).map(|_| connect().expect("connects")).collect();
-    console.get_over_tcp_stream(held.pop().expect("the last"), "/check", "").expect_err("this PC has its share");
+    let refused = console.get_over_tcp_stream(held.pop().expect("the last"), "/check", "").expect("an answer");
+    assert!(refused.contains(" 429 ") && refused.contains("has its share of the connections"), "{refused}");
     console.get("/check", "").expect("another PC is served");
 }
 

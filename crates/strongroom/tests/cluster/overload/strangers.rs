@@ -35,7 +35,7 @@ fn issue_stranger(cluster: &Cluster) {
 }
 
 /// A call whose message is there and whose end never comes: whoever waits for it holds the message.
-async fn send_unfinished_call(channel: Channel, message: IngestOriginalRequest) -> Result<(), Status> {
+pub(super) async fn send_unfinished_call(channel: Channel, message: IngestOriginalRequest) -> Result<(), Status> {
     let mut client = Grpc::new(channel);
     client.ready().await.expect("connects");
     let path = PathAndQuery::from_static("/strongroom.ingest.v1.IngestService/IngestOriginal");
