@@ -12,7 +12,6 @@ use strongroom_codec::sha::Sha256Stream;
 use strongroom_custody::{
     self as custody, Actor,
     base::{
-        clock,
         context::{CheckedSignature, PasskeyAssertion, Signature},
         names,
         step::Stop,
@@ -88,9 +87,9 @@ pub(crate) struct ReadContext<'a> {
 }
 
 impl ReadContext<'_> {
-    /// The time for people's deadlines: this node's wall clock, within the bounds of the cluster's clock.
+    /// See [`Node::time_for_deadlines`].
     pub(crate) fn now(&self) -> Result<UnixMillis, RowError> {
-        Ok(clock::read(self.rows)?.clamp_wall_time(self.node.system.clock.wall()))
+        self.node.time_for_deadlines(self.rows)
     }
 }
 

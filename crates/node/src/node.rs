@@ -132,6 +132,11 @@ impl Node {
         self.metastore.metrics().role == RaftRole::Leader
     }
 
+    /// The time for people's deadlines: this node's wall clock, within the bounds of the cluster's clock.
+    pub(crate) fn time_for_deadlines(&self, rows: &dyn Rows) -> Result<UnixMillis, RowError> {
+        Ok(clock::read(rows)?.clamp_wall_time(self.system.clock.wall()))
+    }
+
     /// The time for alarms, without a trial's time skips. A node that does not know the time uses the newest tick.
     pub(crate) fn best_known_wall_time(&self, rows: &dyn Rows) -> Result<UnixMillis, RowError> {
         if self.system.clock.is_confirmed() {

@@ -183,16 +183,16 @@ fn archive_to_wire(node: &Node, row: ArchiveRow, [now, wall]: [UnixMillis; 2], r
 }
 
 /// The concerns about archives for `cluster status`.
-pub(super) fn status_concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
-    let register = ArchiveRegister::read(look.rows)?;
-    let now = look.now()?;
-    let rotated = policies::last_key_rotation_seq(look.rows)?;
-    let wall = look.node.best_known_wall_time(look.rows)?;
+pub(super) fn status_concerns(node: &Node, rows: &dyn Rows) -> Result<Vec<Message>, RowError> {
+    let register = ArchiveRegister::read(rows)?;
+    let now = node.time_for_deadlines(rows)?;
+    let rotated = policies::last_key_rotation_seq(rows)?;
+    let wall = node.best_known_wall_time(rows)?;
     Ok(register
         .archives
         .iter()
-        .flat_map(|row| archive_concerns(look.node, row, [now, wall], rotated))
-        .chain(abandoned_archive_concerns(look.rows, &register)?)
+        .flat_map(|row| archive_concerns(node, row, [now, wall], rotated))
+        .chain(abandoned_archive_concerns(rows, &register)?)
         .collect())
 }
 

@@ -21,6 +21,7 @@ use super::prelude::*;
 use crate::{
     disk_states::{FAILED, REMOVED},
     edge::report_refusal_as_status,
+    node::Node,
     streams::{Answers, with_stall_timeout},
 };
 
@@ -155,20 +156,20 @@ fn list_orphaned_shards(look: &ReadContext<'_>, _: ListStraysRequest) -> Result<
 
 /// The concerns about orphaned shards and backups for `cluster status`. A cluster that never had a backup gets no
 /// reminder.
-pub(super) fn status_concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
+pub(super) fn status_concerns(node: &Node, rows: &dyn Rows) -> Result<Vec<Message>, RowError> {
     let mut concerns = Vec::new();
-    if let count @ 1.. = orphans::slots_for_next_decision(look.rows)?.len() {
+    if let count @ 1.. = orphans::slots_for_next_decision(rows)?.len() {
         concerns.push(msg!("restored-slots-misplaced", count));
     }
-    let Some(newest) = backups::newest_backup(look.rows)? else {
+    let Some(newest) = backups::newest_backup(rows)? else {
         let message = msg!("cluster-lacks-complete-backup");
-        concerns.extend(backups::list_folders(look.rows)?.first().map(|_| message));
+        concerns.extend(backups::list_folders(rows)?.first().map(|_| message));
         return Ok(concerns);
     };
-    let days = look.now()?.ms_since(newest.at) / (24 * 3600 * 1000);
+    let days = node.time_for_deadlines(rows)?.ms_since(newest.at) / (24 * 3600 * 1000);
     if days >= OLD_DAYS {
         concerns.push(msg!("newest-backup-old", days));
-    } else if policies::read_changes(look.rows)?.last().is_some_and(|change| change.seq > newest.seq) {
+    } else if policies::read_changes(rows)?.last().is_some_and(|change| change.seq > newest.seq) {
         concerns.push(msg!("backup-predates-voter-change"));
     }
     Ok(concerns)

@@ -188,7 +188,7 @@ pub(super) fn show_status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Resul
     let risks = machines::redundancy_risks(node, rows, &machines::unreadable_nodes_and_disks(node, &nodes))?;
     let repair_queue = faults::queued_repair_count(rows)?;
     let shown = nodes.iter().filter(|row| row.state != NodeState::Removed);
-    let concerns = machines::status_concerns(look, &nodes, &risks, repair_queue)?;
+    let concerns = machines::status_concerns(node, rows, &nodes, &risks, repair_queue)?;
     let shown = shown.map(|row| node_status(node, rows, row, &raft)).collect::<Result<Vec<_>, _>>()?;
     Ok(ShowStatusResponse {
         cluster_id: cluster.cluster.into(),

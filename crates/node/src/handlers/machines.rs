@@ -440,12 +440,12 @@ pub(super) fn class_risk_concerns(risks: &[ClassRisk]) -> Vec<Message> {
 
 /// Why the cluster is not healthy, the worst first.
 pub(super) fn status_concerns(
-    look: &ReadContext<'_>,
+    node: &Node,
+    rows: &dyn Rows,
     nodes: &[NodeRow],
     risks: &[ClassRisk],
     bad_shards: u64,
 ) -> Result<Vec<Message>, Stop> {
-    let ReadContext { rows, node, .. } = *look;
     let mut concerns = [super::loss::status_concerns(rows)?, class_risk_concerns(risks)].concat();
     for row in nodes {
         let open = node.beats.fresh_answer(row.id, node.boottime_ms()).map(|answer| answer.disks).unwrap_or_default();
@@ -475,7 +475,7 @@ pub(super) fn status_concerns(
         concerns.push(msg!("health-single-voter"));
     }
     for id in silent {
-        concerns.push(match maintenance::current_maintenance_end(rows, id, look.now()?)? {
+        concerns.push(match maintenance::current_maintenance_end(rows, id, node.time_for_deadlines(rows)?)? {
             _ if is_lost(&id) => msg!("health-node-lost", node = id),
             Some(time) => msg!("health-node-in-maintenance", node = id, time),
             None => msg!("health-node-unreachable", node = id),
@@ -519,7 +519,7 @@ pub(super) fn status_concerns(
         concerns.extend(super::media::returned_replica_concern(rows, row)?);
         concerns.extend(unfinished_scrub_concerns(rows, row)?);
     }
-    concerns.extend(super::media::erasure_concerns(look)?);
+    concerns.extend(super::media::erasure_concerns(node, rows)?);
     if clock::require_trusted(&clock::read(rows)?).is_err() {
         concerns.push(msg!("clock-skew-blocks-disposal"));
     }
@@ -535,10 +535,10 @@ pub(super) fn status_concerns(
         concerns.push(msg!("bad-shards-await-repair", count = bad_shards));
     }
     concerns.extend(node.lines.full_line_concerns());
-    concerns.extend(super::quota::status_concerns(look)?);
-    concerns.extend(super::archive::status_concerns(look)?);
-    concerns.extend(super::backup::status_concerns(look)?);
-    concerns.extend(super::witnesses::status_concerns(look)?);
+    concerns.extend(super::quota::status_concerns(node, rows)?);
+    concerns.extend(super::archive::status_concerns(node, rows)?);
+    concerns.extend(super::backup::status_concerns(node, rows)?);
+    concerns.extend(super::witnesses::status_concerns(node, rows)?);
     concerns.extend(mixed_releases_concern(node, nodes));
     Ok(concerns)
 }

@@ -14,7 +14,7 @@ use strongroom_topology::{NodeRow, Slot, read, unreachable};
 use strongroom_types::{DiskId, MediumFate};
 
 use super::prelude::*;
-use crate::disk_states::REMOVED;
+use crate::{disk_states::REMOVED, node::Node};
 
 /// A disk answers within seconds, also one that has to spin up or to retry a sector.
 const HANGS_MS: i64 = 30_000;
@@ -38,9 +38,9 @@ pub(super) fn disk_concerns(node: NodeId, disks: &[PingDisk]) -> Vec<Message> {
 }
 
 /// One concern for each node whose media keep an erasure from finishing. It names the oldest of those erasures.
-pub(super) fn erasure_concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, Stop> {
+pub(super) fn erasure_concerns(node: &Node, rows: &dyn Rows) -> Result<Vec<Message>, Stop> {
     let mut by_node = BTreeMap::<_, Vec<_>>::new();
-    for one in stuck::find_all(look.rows, look.now()?)? {
+    for one in stuck::find_all(rows, node.time_for_deadlines(rows)?)? {
         by_node.entry((one.node, one.is_removed)).or_default().push(one);
     }
     let concern = |((node, is_removed), all): ((NodeId, bool), Vec<stuck::StuckErasure>)| {

@@ -1,11 +1,8 @@
 //! Quotas and free space. The rules are in `custody::item::quota`.
 
-use strongroom_custody::{
-    base::clock,
-    item::{
-        index::IndexCoverage,
-        quota::{self, COUNTED, DEFAULTS, Quota, QuotaHolder, QuotaUsage},
-    },
+use strongroom_custody::item::{
+    index::IndexCoverage,
+    quota::{self, COUNTED, DEFAULTS, Quota, QuotaHolder, QuotaUsage},
 };
 use strongroom_proto::{
     cluster::*,
@@ -13,6 +10,7 @@ use strongroom_proto::{
 };
 
 use super::prelude::*;
+use crate::node::Node;
 
 /// The most holders near their quota that a status names.
 const NAMED_MAX: usize = 5;
@@ -48,11 +46,10 @@ pub(super) fn list(look: &ReadContext<'_>, _: ListQuotasRequest) -> Result<ListQ
     let defaults = DEFAULTS.read(look.rows, &())?.unwrap_or_default();
     let usual = [QuotaHolder::Principal(None), QuotaHolder::Unit(None)]
         .map(|holder| told(&holder, defaults.effective_quota(&holder, Quota::default())));
-    let used = quota_usages(look)?.into_iter().map(|QuotaUsage { account, today_bytes, quota }| QuotaUse {
-        stored_bytes: account.stored_bytes,
-        today_bytes,
-        ..told(&account.holder, quota)
-    });
+    let used =
+        quota::all_usages(look.rows, look.now()?)?.into_iter().map(|QuotaUsage { account, today_bytes, quota }| {
+            QuotaUse { stored_bytes: account.stored_bytes, today_bytes, ..told(&account.holder, quota) }
+        });
     let counting = COUNTED.read(look.rows, &())? != Some(IndexCoverage::All);
     Ok(ListQuotasResponse { quotas: usual.into_iter().chain(used).collect(), counting })
 }
@@ -70,19 +67,21 @@ pub(super) fn list_stored_bytes_by_unit(
         QuotaHolder::Unit(_) | QuotaHolder::Principal(_) => None,
     };
     let free_bytes = DEFAULTS.read(look.rows, &())?.and_then(|row| row.free_bytes);
-    Ok(ListStoredResponse { units: quota_usages(look)?.into_iter().filter_map(of_unit).collect(), free_bytes })
+    Ok(ListStoredResponse {
+        units: quota::all_usages(look.rows, look.now()?)?.into_iter().filter_map(of_unit).collect(),
+        free_bytes,
+    })
 }
 
-pub(super) fn status_concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
-    let mut concerns: Vec<_> = quota_usages(look)?.iter().filter_map(QuotaUsage::near_limit_warning).collect();
+pub(super) fn status_concerns(node: &Node, rows: &dyn Rows) -> Result<Vec<Message>, RowError> {
+    let mut concerns: Vec<_> = quota::all_usages(rows, node.time_for_deadlines(rows)?)?
+        .iter()
+        .filter_map(QuotaUsage::near_limit_warning)
+        .collect();
     if let count @ 1.. = concerns.len().saturating_sub(NAMED_MAX) {
         concerns.splice(NAMED_MAX.., [msg!("quota-more-holders", count)]);
     }
-    let soon = look.node.samples.days_until_full().filter(|days| *days < FULL_DAYS_MIN);
+    let soon = node.samples.days_until_full().filter(|days| *days < FULL_DAYS_MIN);
     concerns.extend(soon.map(|days| msg!("disks-full-soon", days)));
     Ok(concerns)
-}
-
-fn quota_usages(look: &ReadContext<'_>) -> Result<Vec<QuotaUsage>, RowError> {
-    quota::all_usages(look.rows, clock::read(look.rows)?.clamp_wall_time(look.node.system.clock.wall()))
 }

@@ -8,6 +8,7 @@ use strongroom_machine::witnesses::COSIGNED;
 use strongroom_proto::ledger::*;
 
 use super::prelude::*;
+use crate::node::Node;
 
 /// The most time-stamps in one answer; each may have 64 KiB.
 const STAMPS_MAX: usize = 12;
@@ -50,11 +51,11 @@ pub(super) fn list_time_stamps(
 }
 
 /// The concerns about witnesses and time-stamps for `cluster status`.
-pub(super) fn status_concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
+pub(super) fn status_concerns(node: &Node, rows: &dyn Rows) -> Result<Vec<Message>, RowError> {
     let mut concerns: Vec<_> =
-        witnesses::read_all(look.rows)?.iter().filter_map(|(key, row)| witness_concern(key, row)).collect();
-    let now = look.now()?;
-    if let Some(late) = time_stamps::read_authority(look.rows)?.filter(|authority| authority.is_stamp_overdue(now)) {
+        witnesses::read_all(rows)?.iter().filter_map(|(key, row)| witness_concern(key, row)).collect();
+    let now = node.time_for_deadlines(rows)?;
+    if let Some(late) = time_stamps::read_authority(rows)?.filter(|authority| authority.is_stamp_overdue(now)) {
         concerns.push(msg!("daily-timestamp-missing", url = late.url));
     }
     Ok(concerns)
