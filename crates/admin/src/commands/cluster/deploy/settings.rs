@@ -1,5 +1,6 @@
 //! `[settings]` of an inventory: keys of `node.toml` that all nodes share. Other keys, and comments, stay as they are.
 
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
@@ -23,14 +24,22 @@ pub(super) struct Settings {
     memory_budget: Option<String>,
     upload_window: Option<String>,
     raft: Option<RawRaft>,
+    /// Whether other machines reach the metrics port. It is no address, because that differs from node to node.
+    #[serde(skip_serializing)]
+    metrics_open: Option<bool>,
 }
 
 impl Settings {
     /// A node's configuration with these settings, and what differs. It refuses one that the node would not start with.
     pub(super) fn merge_into_config(&self, config: &str) -> Result<(String, Vec<Message>), Failure> {
         let wrong = |error| Failure::failed(msg!("deploy-settings-unusable", error));
-        let wanted: DocumentMut = toml::to_string(self).expect("texts and numbers").parse().expect("it is TOML");
+        let mut wanted: DocumentMut = toml::to_string(self).expect("texts and numbers").parse().expect("it is TOML");
         let mut config = config.parse::<DocumentMut>().map_err(|error| wrong(Message::english_prose(error)))?;
+        if let Some(is_open) = self.metrics_open {
+            let address = metrics_address(&config, is_open).ok_or_else(|| wrong(msg!("deploy-listen-unreadable")))?;
+            wanted["listen"] = toml_edit::table();
+            wanted["listen"]["metrics"] = toml_edit::value(address.to_string());
+        }
         let mut changes = Vec::new();
         merge_tables(config.as_table_mut(), wanted.as_table(), &mut changes);
         let text = config.to_string();
@@ -40,6 +49,18 @@ impl Settings {
         }
         Ok((text, changes))
     }
+}
+
+/// An open metrics port listens where the client port does, and a closed one on loopback. It keeps its number.
+fn metrics_address(config: &DocumentMut, is_open: bool) -> Option<SocketAddr> {
+    let listen = |key: &str| config.get("listen")?.get(key)?.as_str()?.parse::<SocketAddr>().ok();
+    let client = listen("client")?.ip();
+    let port = match listen("metrics") {
+        Some(metrics) => metrics.port(),
+        None => listen("peer")?.port().checked_add(1)?,
+    };
+    let ip = if is_open || client.is_loopback() { client } else { Ipv4Addr::LOCALHOST.into() };
+    Some(SocketAddr::new(ip, port))
 }
 
 fn merge_tables(config: &mut dyn TableLike, wanted: &dyn TableLike, changes: &mut Vec<Message>) {
@@ -53,5 +74,52 @@ fn merge_tables(config: &mut dyn TableLike, wanted: &dyn TableLike, changes: &mu
             changes.push(msg!("deploy-setting-differs", key, before, after = plain(value).unwrap_or_default()));
             *found = value.clone();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CONFIG: &str = r#"
+node-id = 2
+data-dir = "data"
+genesis = "genesis.cbor"
+
+[listen]
+client = "[::]:7443"
+peer = "[::]:7444"
+metrics = "127.0.0.1:7445"
+
+[tls]
+client-ca = "client-ca.pem"
+server-certificate = "server.pem"
+server-key = "server.key"
+peer-ca = "peer-ca.pem"
+peer-certificate = "peer.pem"
+peer-key = "peer.key"
+
+[keys]
+cosigner = "cosigner.seed"
+clock = "clock.seed"
+guard = "guard.cbor"
+"#;
+
+    /// The new configuration, and the number of changes.
+    fn merge(settings: &str, config: &str) -> (String, usize) {
+        let settings: Settings = toml::from_str(settings).expect("settings");
+        let (config, changes) = settings.merge_into_config(config).expect("a node would start");
+        (config, changes.len())
+    }
+
+    #[test]
+    fn the_metrics_port_is_opened_where_clients_call_and_closed_again() {
+        let open = CONFIG.replace("127.0.0.1:7445", "[::]:7445");
+        assert_eq!(merge("metrics-open = true", CONFIG), (open.clone(), 1));
+        assert_eq!(merge("metrics-open = true", &open), (open.clone(), 0));
+        assert_eq!(merge("", &open), (open.clone(), 0));
+        assert_eq!(merge("metrics-open = false", &open), (CONFIG.to_owned(), 1));
+        let without = CONFIG.replace("metrics = \"127.0.0.1:7445\"\n", "");
+        assert_eq!(merge("metrics-open = true", &without), (open, 1));
     }
 }
