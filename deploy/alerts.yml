@@ -3,6 +3,23 @@
 groups:
   - name: strongroom
     rules:
+      # The concerns of the cluster's status, also those that later releases add.
+      - alert: StrongroomGraveConcern
+        expr: max by (code) (strongroom_concern{severity="grave"}) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "the cluster has the grave concern {{ $labels.code }}", what_to_do: "cluster status names cause and remedy"}
+      - alert: StrongroomConcern
+        expr: max by (code) (strongroom_concern{severity="warning"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "the cluster has the concern {{ $labels.code }}", what_to_do: "cluster status names cause and remedy"}
+      - alert: StrongroomConcernsUnknown
+        expr: absent(strongroom_concern >= 0)
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "no node tells how the cluster is", what_to_do: "run cluster status; if it answers, check the targets of Prometheus"}
+      # What the status does not say, says later, or cannot say without a majority.
       - alert: StrongroomNodeDown
         expr: up{job="strongroom"} == 0 unless on (instance) ((last_over_time(strongroom_raft_term[7d]) or last_over_time(strongroom_storage_node[7d])) and on (node) strongroom_node_maintenance == 1)
         for: 2m
@@ -23,82 +40,16 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} runs and serves nobody", what_to_do: "docs/operate/troubleshooting.md#a-node-is-not-ready"}
-      - alert: StrongroomLineCut
-        expr: strongroom_peer_reachable == 0 and on (peer) strongroom_peer_reachable == 1
-        for: 2m
-        labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} does not reach {{ $labels.peer }}, which runs", what_to_do: "docs/operate/troubleshooting.md#a-line-is-cut"}
-      - alert: StrongroomClockOut
-        expr: abs(strongroom_clock_offset_seconds) > 5
-        for: 2m
-        labels: {severity: warning}
-        annotations: {summary: "the clock of {{ $labels.instance }} is out", what_to_do: "docs/operate/troubleshooting.md#one-clock-is-out"}
-      - alert: StrongroomClocksJumped
-        expr: min(abs(strongroom_clock_unexplained_seconds)) > 600 unless max(strongroom_clock_jump_undone) == 1
-        for: 2m
-        labels: {severity: critical}
-        annotations: {summary: "most voters' clocks have jumped, and records carry their time", what_to_do: "docs/operate/troubleshooting.md#most-clocks-are-wrong-or-clock_untrusted"}
-      - alert: StrongroomReceiptsPending
-        expr: min(strongroom_checkpoint_lag_seconds and on (instance) strongroom_ready == 1) > 15
-        for: 2m
-        labels: {severity: critical}
-        annotations: {summary: "receipts wait for cosignatures", what_to_do: "docs/operate/troubleshooting.md#receipts-are-pending"}
-      - alert: StrongroomQuotaNearlyUsed
-        expr: min by (kind, holder, limit) (strongroom_quota_used_bytes / strongroom_quota_limit_bytes) >= 0.8
-        for: 5m
-        labels: {severity: warning}
-        annotations: {summary: "{{ $labels.holder }} has used most of its {{ $labels.limit }} quota", what_to_do: "docs/operate/troubleshooting.md#quota_exceeded"}
       - alert: StrongroomMetadataDiskNearlyFull
         expr: strongroom_metadata_free_bytes < 2 * 1024 * 1024 * 1024
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} has little room for metadata", what_to_do: "enlarge its file system, before uploads are refused"}
-      - alert: StrongroomDiskOutOfService
-        expr: strongroom_disk_in_service == 0
-        for: 5m
-        labels: {severity: warning}
-        annotations: {summary: "disk {{ $labels.disk }} of {{ $labels.instance }} takes nothing", what_to_do: "cluster status says why"}
-      - alert: StrongroomDiskHangs
-        expr: strongroom_disk_waiting_seconds > 30
-        labels: {severity: critical}
-        annotations: {summary: "a read or write of disk {{ $labels.disk }} does not end", what_to_do: "docs/operate/troubleshooting.md#a-disk-hangs"}
-      - alert: StrongroomDiskMissesSegments
-        expr: strongroom_disk_missing_segments > 0
-        labels: {severity: warning}
-        annotations: {summary: "disk {{ $labels.disk }} cannot find all its files, and attests no erasure", what_to_do: "docs/operate/troubleshooting.md#a-disposal-does-not-finish"}
       - alert: StrongroomDiskNearlyFull
         expr: strongroom_disk_free_bytes < 0.15 * strongroom_disk_total_bytes
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "disk {{ $labels.disk }} of {{ $labels.instance }} is nearly full", what_to_do: "add nodes"}
-      - alert: StrongroomCertificateEnds
-        expr: strongroom_certificate_end_timestamp_seconds - time() < 15 * 24 * 3600
-        labels: {severity: warning}
-        annotations: {summary: "the {{ $labels.certificate }} certificate of {{ $labels.instance }} was not renewed", what_to_do: "the log of the node says why"}
-      - alert: StrongroomItemsLost
-        expr: strongroom_lost_items > 0
-        labels: {severity: critical}
-        annotations: {summary: "items cannot be read", what_to_do: "strongroom loss list; recover them from copies, or have them written off"}
-      - alert: StrongroomDisposalFrozen
-        expr: strongroom_disposal_frozen > 0
-        for: 24h
-        labels: {severity: warning}
-        annotations: {summary: "disposal is frozen since a restore", what_to_do: "legal and the head enter lost holds again, then run disposal resume"}
-      - alert: StrongroomRestoreAwaitsDisks
-        expr: strongroom_restore_awaited_disks > 0
-        for: 10m
-        labels: {severity: critical}
-        annotations: {summary: "footage from before the restore is closed until all disks have answered", what_to_do: "cluster status names their nodes: start them, or declare them lost"}
-      - alert: StrongroomErasureStuck
-        expr: strongroom_erasure_stuck_media > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations: {summary: "a disposal or a removal waits for a disk or a replica", what_to_do: "docs/operate/troubleshooting.md#a-disposal-does-not-finish"}
-      - alert: StrongroomBadShards
-        expr: strongroom_repair_queue_shards > 0
-        for: 10m
-        labels: {severity: warning}
-        annotations: {summary: "shards are bad", what_to_do: "cluster status names them and their disks"}
       - alert: StrongroomScrubOverdue
         expr: strongroom_scrub_age_seconds > 30 * 24 * 3600
         for: 1h
@@ -114,20 +65,10 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "there is no backup of the last day", what_to_do: "strongroom backup write DIR, and look why it does not run by itself"}
-      - alert: StrongroomArchiveLags
-        expr: min by (archive) (strongroom_archive_lag_seconds) > 3600
-        for: 15m
-        labels: {severity: warning}
-        annotations: {summary: "items have waited an hour for the archive {{ $labels.archive }}", what_to_do: "archive status says why; look at its --rate and at the link"}
       - alert: StrongroomArchiveMetadataOld
         expr: min by (archive) (strongroom_archive_metadata_age_seconds) > 6 * 3600
         labels: {severity: critical}
         annotations: {summary: "the locks on the keys in the archive {{ $labels.archive }} are running out", what_to_do: "archive status says why; if nothing explains it, replace the credentials"}
-      - alert: StrongroomArchiveConcern
-        expr: min by (archive) (strongroom_archive_concerns) > 0
-        for: 30m
-        labels: {severity: warning}
-        annotations: {summary: "the archive {{ $labels.archive }} needs somebody", what_to_do: "archive status names cause and remedy"}
       - alert: StrongroomLineFull
         expr: max by (district) (avg_over_time(strongroom_line_full[10m])) > 0.8
         for: 6h

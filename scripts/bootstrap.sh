@@ -296,9 +296,9 @@ if needs test; then scripts/tools.sh oidc-provider >/dev/null; fi
 if needs quick; then cargo_subcommand nextest; fi
 if needs deny; then cargo_subcommand deny; fi
 
-if needs test && ! scripts/tools.sh promtool >/dev/null 2>&1; then
+if needs test && ! scripts/tools.sh prometheus >/dev/null 2>&1; then
     if can_install; then update; fi
-    scripts/tools.sh promtool >/dev/null
+    scripts/tools.sh prometheus >/dev/null
 fi
 
 if needs test && [ "${WITHOUT:-}" != minio ] && ! scripts/tools.sh minio-server >/dev/null; then

@@ -8,7 +8,7 @@
 #   scripts/tools.sh ffmpeg VERSION                       conda-forge's build
 #   scripts/tools.sh typst-licences                       the licences of Typst and of what is linked into it
 #   scripts/tools.sh minio-server                         conda-forge's build; fails without micromamba
-#   scripts/tools.sh promtool                             the one on PATH, else Debian's, whose package would start a server
+#   scripts/tools.sh prometheus                           with promtool: those on PATH, else Debian's, whose package would start a server
 #   scripts/tools.sh sshd | qemu-user-static              Debian's, unpacked, because their packages change the whole machine
 #   scripts/tools.sh python-client                        a virtual environment with tests/clients/requirements.txt
 #   scripts/tools.sh cyclonedx                            one with tests/package/requirements.txt
@@ -94,15 +94,19 @@ minio_server() {
     echo "$folder"
 }
 
-# crates/strongroom/tests/cluster/input.rs names the folder too.
-promtool() {
-    local folder=$cache/prometheus
+# crates/strongroom/tests/cluster/input.rs and health/monitoring.rs name the folder too.
+prometheus() {
+    local folder=$cache/prometheus program
     lock "$folder"
-    if has promtool; then
+    if has prometheus && has promtool; then
         mkdir -p "$folder/bin"
-        [ "$(type -P promtool)" -ef "$folder/bin/promtool" ] || ln -sf "$(type -P promtool)" "$folder/bin/"
+        for program in prometheus promtool; do
+            [ "$(type -P "$program")" -ef "$folder/bin/$program" ] || ln -sf "$(type -P "$program")" "$folder/bin/"
+        done
     fi
-    runs "$folder/bin/promtool" || from_debian "$folder" prometheus "put promtool on PATH"
+    if ! runs "$folder/bin/prometheus" || ! runs "$folder/bin/promtool"; then
+        from_debian "$folder" prometheus "put prometheus and promtool on PATH"
+    fi
     echo "$folder"
 }
 
@@ -236,7 +240,7 @@ case "${1:-}" in
     ffmpeg) ffmpeg "$2" ;;
     typst-licences) typst_licences ;;
     minio-server) minio_server ;;
-    promtool) promtool ;;
+    prometheus) prometheus ;;
     sshd) unpacked openssh-server ;;
     qemu-user-static) unpacked "$1" ;;
     python-client) python_tools "$1" ../tests/clients/requirements.txt "the tools of the Python package" ;;
@@ -245,7 +249,7 @@ case "${1:-}" in
     java-8) java_8 ;;
     linters) linters ;;
     *)
-        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-for TARGET | ffmpeg VERSION | typst-licences | minio-server | promtool | sshd | qemu-user-static | python-client | cyclonedx | oidc-provider | java-8 | linters"
+        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-for TARGET | ffmpeg VERSION | typst-licences | minio-server | prometheus | sshd | qemu-user-static | python-client | cyclonedx | oidc-provider | java-8 | linters"
         exit 2
         ;;
 esac

@@ -70,7 +70,9 @@ use strongroom_proto::{COMMENTED_DESCRIPTORS, TRIAL_HEADER, add_client_services}
 use tonic::service::Routes;
 use tonic_health::pb::health_server::{Health, HealthServer};
 
+pub(crate) use cluster::current_concerns;
 pub(crate) use machines::checkpoint_lag_ms;
+pub(crate) use remedies::codes_with_presence;
 pub(crate) use samples::take_cluster_metrics_sample;
 
 use crate::{

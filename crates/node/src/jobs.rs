@@ -5,6 +5,7 @@ mod archives;
 mod bootstrap;
 pub(crate) mod certificates;
 mod compliance;
+mod concerns;
 mod digests;
 pub(crate) mod disk_changes;
 mod disks;
@@ -142,6 +143,7 @@ pub(crate) fn start_all(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: 
     jobs.spawn("rotation", rotation::run(Arc::clone(node), config.clone()));
     jobs.spawn("upgrade", upgrade::fill_indexes_and_export_gauges(Arc::clone(node)));
     jobs.spawn("gauges", gauges::run(Arc::clone(node)));
+    jobs.spawn("concerns", concerns::keep_exporting_concerns(Arc::clone(node)));
     jobs.spawn("samples", samples::keep_sampling_metrics(Arc::clone(node)));
     jobs.spawn("certificates", certificates::keep_renewing_and_reporting_cas(Arc::clone(node)));
     jobs.spawn("serving", serving::keep_reporting_readiness(Arc::clone(node), health));

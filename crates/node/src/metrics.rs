@@ -18,7 +18,7 @@ use strongroom_net::web;
 use strongroom_proto::cluster::{LineStatus, Upgrade};
 use strongroom_shardstore::{DiskStat, DiskState};
 use strongroom_topology::{FaultKind, ScrubRow};
-use strongroom_types::{NodeId, Reason, UnixMillis};
+use strongroom_types::{NodeId, Reason, UnixMillis, states::Severity};
 use tokio::net::TcpListener;
 
 use crate::{line_states, ready::Ready};
@@ -145,12 +145,11 @@ pub(crate) fn set_certificate_expiry(certificate: &'static str, not_after: UnixM
         .set((not_after.0 / 1000) as f64);
 }
 
-pub(crate) fn set_archive_gauges(name: &str, [waiting, lag_seconds, metadata_age_seconds, concerns]: [u64; 4]) {
+pub(crate) fn set_archive_gauges(name: &str, [waiting, lag_seconds, metadata_age_seconds]: [u64; 3]) {
     let archive = [("archive", name.to_owned())];
     gauge!("strongroom_archive_waiting_items", &archive).set(waiting as f64);
     gauge!("strongroom_archive_lag_seconds", &archive).set(lag_seconds as f64);
     gauge!("strongroom_archive_metadata_age_seconds", &archive).set(metadata_age_seconds as f64);
-    gauge!("strongroom_archive_concerns", &archive).set(concerns as f64);
 }
 
 pub(crate) fn set_newest_backup_time(at: UnixMillis) {
@@ -162,14 +161,14 @@ pub(crate) fn set_repair_queue_length(queued: u64) {
     gauge!("strongroom_repair_queue_shards").set(queued as f64);
 }
 
-pub(crate) fn set_lost_items_and_frozen(lost_items: usize, is_frozen: bool) {
-    gauge!("strongroom_lost_items").set(lost_items as f64);
-    gauge!("strongroom_disposal_frozen").set(f64::from(u8::from(is_frozen)));
+pub(crate) fn set_lost_items(count: usize) {
+    gauge!("strongroom_lost_items").set(count as f64);
 }
 
-pub(crate) fn set_stuck_erasure_gauges(stuck: usize, awaited_after_restore: usize) {
-    gauge!("strongroom_erasure_stuck_media").set(stuck as f64);
-    gauge!("strongroom_restore_awaited_disks").set(awaited_after_restore as f64);
+/// `is_present` is `None` while this node cannot tell.
+pub(crate) fn set_concern(code: &'static str, severity: Severity, is_present: Option<bool>) {
+    gauge!("strongroom_concern", "code" => code, "severity" => severity.name())
+        .set(is_present.map_or(f64::NAN, f64::from));
 }
 
 /// Exports a station's last report, and whether each concern holds.

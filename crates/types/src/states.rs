@@ -76,6 +76,18 @@ named! {
 }
 
 named! {
+    /// How much a concern of the cluster's status matters, least first.
+    pub enum Severity {
+        /// It was planned, or passes by itself.
+        0 Notice = "notice",
+        /// Somebody must look within a working day.
+        1 Warning = "warning",
+        /// Footage or its proof is lost, refused, or one fault away from that.
+        2 Grave = "grave",
+    }
+}
+
+named! {
     /// Why a station needs somebody, the worst first.
     pub enum Concern {
         0 Revoked = "revoked",

@@ -62,7 +62,10 @@ pub(crate) enum Cluster {
     #[command(subcommand)]
     Admission(Admission),
     Size(size::Size),
-    Status,
+    Status {
+        #[arg(long)]
+        check: bool,
+    },
     Line {
         #[command(subcommand)]
         step: Option<line::Line>,
@@ -173,7 +176,10 @@ impl Cluster {
             Self::Line { step } => line::show_or_limit_district_links(globals, &ops()?, step).await,
             Self::Span { step } => span::show_or_set_district_span(globals, &ops()?, step).await,
             Self::Work => line::print_background_work(globals, &ops()?).await,
-            Self::Status => status::show(globals.output(), &ops()?).await,
+            Self::Status { check } => {
+                let status = status::show(globals.output(), &ops()?).await?;
+                if check { status::fail_on_grave_concerns(&status) } else { Ok(()) }
+            }
             Self::Clock => show_clock(globals.output(), &ops()?.ask(ShowClockRequest {}).await?),
             Self::Samples { span_ms } => {
                 let samples = ops()?.ask(ListSamplesRequest { span_ms }).await?.samples;

@@ -215,7 +215,7 @@ fn abandoned_archive_concerns(rows: &dyn Rows, register: &ArchiveRegister) -> Re
 }
 
 /// `now` is the time that rows use, and `wall` the real time that the archive's locks use.
-pub(crate) fn archive_concerns(
+fn archive_concerns(
     node: &Node,
     row: &ArchiveRow,
     [now, wall]: [UnixMillis; 2],

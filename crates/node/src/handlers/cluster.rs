@@ -229,6 +229,13 @@ pub(super) fn show_status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Resul
     })
 }
 
+/// The concerns that [`show_status`] would name.
+pub(crate) fn current_concerns(node: &Node, rows: &dyn Rows) -> Result<Vec<Message>, Stop> {
+    let nodes = read::nodes(rows)?;
+    let risks = machines::redundancy_risks(node, rows, &machines::unreadable_nodes_and_disks(node, &nodes))?;
+    machines::status_concerns(node, rows, &nodes, &risks, faults::queued_repair_count(rows)?)
+}
+
 async fn show_local_raft_view(caller: &Caller, _: ShowViewRequest) -> Result<ShowViewResponse, Stop> {
     if access::authorize(&*caller.local_rows()?, &caller.key, Act::ClusterStatus).is_err() {
         // The local rows may be stale, and a refusal must be recorded, so check again with a linearizable read.

@@ -5,14 +5,13 @@ use std::{sync::Arc, time::Duration};
 use strongroom_custody::{
     archive::ArchiveRegister,
     base::{check::all_rows, clock, step::Stop},
-    disposal::erasure::stuck,
     field::station,
     registers::equipment::DEVICES,
 };
 use strongroom_custody::{
     item::{loss, quota},
     organisation::maintenance,
-    registers::{backups, freeze, unanswered},
+    registers::backups,
 };
 use strongroom_topology::{NodeState, faults, scrubs};
 
@@ -43,13 +42,7 @@ pub(super) async fn run(node: Arc<Node>) {
         if let Err(error) = export_archives(&node, &mut named)
             .and_then(|()| export_health(&node))
             .and_then(|()| {
-                if round % 5 == 0 {
-                    export_quotas(&node)
-                        .and_then(|()| sample_work_progress(&node))
-                        .and_then(|()| export_erasures(&node))
-                } else {
-                    Ok(())
-                }
+                if round % 5 == 0 { export_quotas(&node).and_then(|()| sample_work_progress(&node)) } else { Ok(()) }
             })
             .and_then(|()| export_stations(&node))
             .and_then(|()| if round % 30 == 0 { export_undocked_cameras(&node) } else { Ok(()) })
@@ -98,17 +91,6 @@ fn sample_work_progress(node: &Node) -> Result<(), Stop> {
     Ok(())
 }
 
-fn export_erasures(node: &Node) -> Result<(), Stop> {
-    let view = node.metastore.local_view();
-    let rows = view.rows();
-    let now = clock::read(&*rows)?.clamp_wall_time(node.system.clock.wall());
-    metrics::set_stuck_erasure_gauges(
-        stuck::find_all(&*rows, now)?.len(),
-        unanswered::awaited_disks(&*rows)?.len() + unanswered::nodes_awaiting_readmission(&*rows)?.len(),
-    );
-    Ok(())
-}
-
 fn export_repair_queue(node: &Node) {
     let view = node.metastore.local_view();
     match faults::queued_repair_count(&*view.rows()) {
@@ -120,10 +102,8 @@ fn export_repair_queue(node: &Node) {
 fn export_losses(node: &Node) {
     let view = node.metastore.local_view();
     let rows = view.rows();
-    match loss::list_not_written_off(&*rows, crate::handlers::loss::COUNTED_MAX)
-        .and_then(|lost| Ok((lost, freeze::current_freeze(&*rows)?)))
-    {
-        Ok((lost, freeze)) => metrics::set_lost_items_and_frozen(lost.len(), freeze.is_some()),
+    match loss::list_not_written_off(&*rows, crate::handlers::loss::COUNTED_MAX) {
+        Ok(lost) => metrics::set_lost_items(lost.len()),
         Err(error) => tracing::error!(%error, "rows could not be read"),
     }
 }
@@ -162,22 +142,12 @@ fn export_archives(node: &Node, named: &mut Vec<String>) -> Result<(), Stop> {
     let register = ArchiveRegister::read(&*rows)?;
     let now = clock::read(&*rows)?.clamp_wall_time(node.system.clock.wall());
     for gone in named.iter().filter(|name| register.archives.iter().all(|row| row.name != **name)) {
-        metrics::set_archive_gauges(gone, [0; 4]);
+        metrics::set_archive_gauges(gone, [0; 3]);
     }
-    let rotated = strongroom_machine::policies::last_key_rotation_seq(&*rows)?;
-    let times = [now, node.best_known_wall_time(&*rows)?];
     for row in &register.archives {
         let age_ms = now.ms_since(row.head.map_or(row.waiting_since, |head| head.at)).max(0);
         let [lag, age] = [row.oldest_wait_ms(now), age_ms].map(|ms| ms.unsigned_abs() / 1000);
-        metrics::set_archive_gauges(
-            &row.name,
-            [
-                row.waiting_count(),
-                lag,
-                age,
-                crate::handlers::archive::archive_concerns(node, row, times, rotated).len() as u64,
-            ],
-        );
+        metrics::set_archive_gauges(&row.name, [row.waiting_count(), lag, age]);
     }
     *named = register.archives.into_iter().map(|row| row.name).collect();
     Ok(())

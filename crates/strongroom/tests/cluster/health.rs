@@ -1,5 +1,6 @@
 //! Day two: what status, readiness, alerts and the doctor say while clocks are wrong and nodes are off.
 
+mod monitoring;
 mod observed;
 mod rounds;
 mod town;
@@ -50,7 +51,7 @@ fn clocks_that_are_all_a_year_ahead_lock_no_client_out() {
     assert_eq!(remarks[1], "[]");
 
     clocks::set_offset(cluster, &NODES, "+365d");
-    wait_for("the alert", || town.would_alert_fire("ClocksJumped", &NODES));
+    wait_for("the alert", || town.would_concern_alert("GraveConcern", "CLOCKS_JUMPED", &NODES));
     assert!(!NODES.iter().any(is_misdated));
 
     // After a reboot nothing tells this from an outage, so the nodes renew.
@@ -70,7 +71,7 @@ fn nodes_go_off_one_by_one_and_each_state_is_told() {
     let cluster = &town.cluster;
     town.assert_ingest_works();
     cluster.run_expecting_success(&split_words("cluster quota set --principal station --daily 100KB --reason 计划"));
-    wait_for("the quota's alert", || town.would_alert_fire("QuotaNearlyUsed", &NODES));
+    wait_for("the quota's alert", || town.would_concern_alert("Concern", "QUOTA_NEARLY_USED", &NODES));
     let doctor =
         |node: &str| format!("doctor --config {}", cluster.file_path(&format!("nodes/{node}/node.toml")).display());
     cluster.run_expecting_success(&split_words(&format!(
@@ -100,7 +101,9 @@ fn nodes_go_off_one_by_one_and_each_state_is_told() {
         cluster.status().to_string().contains("n3 is in maintenance") && !town.would_alert_fire("NodeDown", two)
     });
     cluster.run_expecting_success(&split_words("cluster maintenance end n3 --reason 完工"));
-    wait_for("the usual alert", || town.would_alert_fire("NodeDown", two) && !town.would_alert_fire("LineCut", two));
+    wait_for("the usual alert", || {
+        town.would_alert_fire("NodeDown", two) && !town.would_concern_alert("Concern", "LINE_CUT", two)
+    });
     let squatter = std::net::TcpListener::bind(town.address("n3", "peer")).expect("binds");
     let found = cluster.run(&split_words(&doctor("n3")));
     assert!(
@@ -125,16 +128,17 @@ fn nodes_go_off_one_by_one_and_each_state_is_told() {
     wait_for("a record", || {
         town.run_through_node("n1", "cluster maintenance announce n3 --for 1h --reason 换盘").status.success()
     });
-    wait_for("the alert of receipts", || town.would_alert_fire("ReceiptsPending", two));
+    wait_for("the alert of receipts", || town.would_concern_alert("GraveConcern", "RECEIPTS_PENDING", two));
     town.network.heal();
     assert!(start.wait().expect("ends").success());
-    wait_for("its end", || town.is_ready("n2") && !town.would_alert_fire("ReceiptsPending", two));
+    wait_for("its end", || town.is_ready("n2") && !town.would_concern_alert("GraveConcern", "RECEIPTS_PENDING", two));
     cluster.run_expecting_success(&split_words("cluster maintenance end n3 --reason 完工"));
 
     // Where both start, neither can tell which of two clocks is right, and nothing is cosigned.
     cluster.run_dev_verb_on_nodes("stop", two);
     cluster.run_dev_verb_on_nodes("start", two);
     wait_for("its alert", || town.would_alert_fire("NotReady", two));
+    wait_for("no word of health", || town.would_alert_fire("ConcernsUnknown", two));
     wait_for("its reason", || town.fetch_metrics_port_page("n2", "/health/ready").contains("does not know the time"));
     wait_for("its own status", || town.status("n2")["checkpoint_lag_ms"].is_i64());
     let lag_ms = town.status("n2")["checkpoint_lag_ms"].as_i64().expect("its own status");

@@ -1,5 +1,6 @@
 //! `strongroom cluster status`: the concerns first, and then the nodes, disks and volumes.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use strongroom_client::{Client, Failure};
@@ -8,12 +9,13 @@ use strongroom_i18n::table::Page;
 use strongroom_i18n::units::format_short_size;
 use strongroom_i18n::{Lang, columns, fields, json, lists};
 use strongroom_proto::cluster::{
-    BadShard, DiskStatus, NodeStatus, RemovedMedium, ShowRepairRequest, ShowStatusResponse, SilentDisk, VolumeStatus,
+    BadShard, Concern, DiskStatus, NodeStatus, RemovedMedium, ShowRepairRequest, ShowStatusResponse, SilentDisk,
+    VolumeStatus,
 };
 use strongroom_proto::typed;
 use strongroom_terminal::output::Output;
 use strongroom_topology::NodeKind;
-use strongroom_types::states::KeyPlace;
+use strongroom_types::states::{KeyPlace, Severity};
 use strongroom_types::{DiskId, Joint, Message, limits, msg};
 
 use super::risks::{disk_or_replica_name, show_losses_survived_by_class, time_left_cell};
@@ -22,7 +24,7 @@ use super::{line, maintenance, rules, views};
 /// After this, the status is shown without the end of the repair.
 const REPAIR_TIMEOUT: Duration = Duration::from_secs(5);
 
-pub(super) async fn show(output: Output, client: &Client) -> Result<(), Failure> {
+pub(super) async fn show(output: Output, client: &Client) -> Result<ShowStatusResponse, Failure> {
     let status = views::status_or_fail_with_views(output, client).await?;
     let mut json = json::message_to_json(&status);
     let mut left = Fields::default();
@@ -80,7 +82,18 @@ pub(super) async fn show(output: Output, client: &Client) -> Result<(), Failure>
                 not_repaired: cell::code("not_repaired", &it.hindrance),
             ],
         );
-    })
+    })?;
+    Ok(status)
+}
+
+/// A severity that this program does not know counts as grave.
+pub(super) fn fail_on_grave_concerns(status: &ShowStatusResponse) -> Result<(), Failure> {
+    let is_grave = |concern: &&Concern| Severity::from_name(&concern.severity).is_none_or(|it| it == Severity::Grave);
+    let codes: BTreeSet<_> = status.concern_details.iter().filter(is_grave).map(|concern| &concern.code).collect();
+    if codes.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::failed(msg!("cluster-has-grave-concerns", codes = Joint::Comma.join(codes))))
 }
 
 /// Each concern has a line that begins with its code, and its remedy below.

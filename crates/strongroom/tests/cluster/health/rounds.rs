@@ -33,7 +33,10 @@ fn play_clock_and_network_fault_round(town: &Town, round: usize) {
             town.status(node).to_string().contains(&format!("the clock of {wrong} is out"))
         });
     }
-    wait_for("its alert", || town.would_alert_fire("ClockOut", &NODES) && !town.would_alert_fire("LineCut", &NODES));
+    wait_for("its alert", || {
+        town.would_concern_alert("Concern", "CLOCK_OUT", &NODES)
+            && !town.would_concern_alert("Concern", "LINE_CUT", &NODES)
+    });
 
     match round % 3 {
         0 => town.network.set_links_both_ways(&[one], &[other], Link::Reset),
@@ -47,7 +50,7 @@ fn play_clock_and_network_fault_round(town: &Town, round: usize) {
     wait_for("a word of the line", || {
         town.status(third).to_string().contains(&format!("{one} does not reach {other}"))
     });
-    wait_for("its alert", || town.would_alert_fire("LineCut", &NODES));
+    wait_for("its alert", || town.would_concern_alert("Concern", "LINE_CUT", &NODES));
     for node in NODES {
         wait_for("true readiness", || {
             town.is_ready(node)

@@ -94,6 +94,15 @@ impl Town {
 
     /// Whether Prometheus raises an alert when the running nodes' metrics stay as they are.
     pub(super) fn would_alert_fire(&self, alert: &str, running: &[&str]) -> bool {
+        self.would_alert_with_labels_fire(&format!("alertname='Strongroom{alert}'"), running)
+    }
+
+    /// The same for the alert of one concern.
+    pub(super) fn would_concern_alert(&self, alert: &str, code: &str, running: &[&str]) -> bool {
+        self.would_alert_with_labels_fire(&format!("alertname='Strongroom{alert}',code='{code}'"), running)
+    }
+
+    fn would_alert_with_labels_fire(&self, alert_labels: &str, running: &[&str]) -> bool {
         let mut series = Vec::new();
         for node in NODES {
             let page = if running.contains(&node) {
@@ -109,7 +118,7 @@ impl Town {
                 series.push(json!({ "series": name, "values": ([value; 8].join(" ")) }));
             }
         }
-        let expr = format!("group(ALERTS{{alertname='Strongroom{alert}',alertstate='firing'}})");
+        let expr = format!("group(ALERTS{{{alert_labels},alertstate='firing'}})");
         let test = json!({ "expr": expr, "eval_time": "7m", "exp_samples": [{ "labels": "{}", "value": 1 }] });
         let rules = concat!(env!("CARGO_MANIFEST_DIR"), "/../../deploy/alerts.yml");
         let file = json!({ "rule_files": [rules], "tests": [{ "interval": "1m", "input_series": series, "promql_expr_test": [test] }] });
