@@ -101,7 +101,7 @@ impl Claim {
         if weight_bytes == 0 { Ok(()) } else { self.reserve_bytes(weight_bytes) }
     }
 
-    fn reserve_bytes(&self, more: u64) -> Result<(), Refusal> {
+    pub(crate) fn reserve_bytes(&self, more: u64) -> Result<(), Refusal> {
         let mut held = self.of.lock();
         let kind = self.holder.1;
         let eighth = self.of.shared_bytes / 8;

@@ -50,6 +50,7 @@ mod storage;
 mod wards;
 
 mod agreed_clock;
+mod answers;
 mod bodies;
 mod budget;
 mod directory;

@@ -18,7 +18,7 @@ use strongroom_proto::{DESCRIPTORS, handshake, status};
 use strongroom_types::{Joint, Reason, Refusal, Rule, msg};
 use tracing::Instrument;
 
-use crate::{bodies, edge::Edge, metrics, refusals::AtEdge};
+use crate::{answers, bodies, edge::Edge, metrics, refusals::AtEdge};
 
 /// The path prefix of Strongroom's gRPC packages.
 const OURS: &str = "/strongroom.";
@@ -29,11 +29,17 @@ const PEERS: &str = "strongroom.peer.";
 const REMOVED: [&str; 2] =
     ["/strongroom.cluster.v1.ClusterService/HoldRules", "/strongroom.cluster.v1.ClusterService/CommitRules"];
 
-/// Whether a call's request is unary or a stream.
+/// Whether one side of a call sends a single message or a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Sends {
     Message,
     Stream,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Method {
+    client: Sends,
+    node: Sends,
 }
 
 /// Refuses calls that do not exist and callers who are not registered. Passes other calls on.
@@ -43,20 +49,25 @@ pub(crate) async fn refuse_unknown_call_or_caller(State(edge): State<Edge>, requ
         Err(refused) => return refused.into_http(),
     };
     let path = request.uri().path();
-    let sends = known_methods().get(path);
-    if sends.is_some() || !path.starts_with(OURS) {
+    let method = known_methods().get(path);
+    if method.is_some() || !path.starts_with(OURS) {
         let span = tracing::info_span!("rpc", method = path);
-        if sends.is_some()
+        if method.is_some()
             && let Err(refused) = edge.admit_caller(&caller).await
         {
             return refused.into_http();
         }
         let held = edge.budget.empty_claim_for_call(caller.key);
-        let request = match sends {
+        let request = match method.map(|method| method.client) {
             Some(Sends::Stream) => request,
             Some(Sends::Message) | None => bodies::with_time_and_memory_limits(&held, request),
         };
-        return next.run(request).instrument(span).await;
+        let response = next.run(request).instrument(span).await;
+        return match method.map(|method| method.node) {
+            // A stream has its own claim.
+            Some(Sends::Stream) => response,
+            Some(Sends::Message) | None => answers::count_grpc_message(held.empty_for_same_holder(), response),
+        };
     }
     let refusal = no_such_call_refusal(path);
     metrics::count_refusal(refusal.reason);
@@ -95,8 +106,8 @@ fn no_such_call_refusal(path: &str) -> Refusal {
 }
 
 /// `/package.Service/Method` of every call on the client port.
-fn known_methods() -> &'static HashMap<String, Sends> {
-    static KNOWN: OnceLock<HashMap<String, Sends>> = OnceLock::new();
+fn known_methods() -> &'static HashMap<String, Method> {
+    static KNOWN: OnceLock<HashMap<String, Method>> = OnceLock::new();
     KNOWN.get_or_init(|| {
         let files = FileDescriptorSet::decode(DESCRIPTORS).expect("the build wrote these descriptors");
         let paths =
@@ -104,8 +115,10 @@ fn known_methods() -> &'static HashMap<String, Sends> {
                 file.service.iter().flat_map(move |service| {
                     let path = move |method: &str| format!("/{}.{}/{method}", file.package(), service.name());
                     service.method.iter().map(move |method| {
-                        let sends = if method.client_streaming() { Sends::Stream } else { Sends::Message };
-                        (path(method.name()), sends)
+                        let sends = |is_stream| if is_stream { Sends::Stream } else { Sends::Message };
+                        let sides =
+                            Method { client: sends(method.client_streaming()), node: sends(method.server_streaming()) };
+                        (path(method.name()), sides)
                     })
                 })
             });
@@ -131,9 +144,9 @@ mod tests {
     #[test]
     fn the_calls_of_clients_are_known_and_those_of_peers_and_deleters_are_not() {
         for call in ["/strongroom.ingest.v1.IngestService/Seal", "/strongroom.cluster.v1.ClusterService/ShowStatus"] {
-            assert_eq!(known_methods().get(call), Some(&Sends::Message), "{call}");
+            assert_eq!(known_methods()[call].client, Sends::Message, "{call}");
         }
-        assert_eq!(known_methods().get("/strongroom.ingest.v1.IngestService/Upload"), Some(&Sends::Stream));
+        assert_eq!(known_methods()["/strongroom.ingest.v1.IngestService/Upload"].client, Sends::Stream);
         for call in [
             "/strongroom.catalog.v1.CatalogService/DeleteItem",
             "/strongroom.peer.v1.MetaService/Propose",

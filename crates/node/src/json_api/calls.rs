@@ -23,6 +23,7 @@ use super::{
     openapi::client_service_descriptors,
 };
 use crate::{
+    answers::count_until_sent,
     bodies::{self, weight},
     budget::Claim,
     edge::report_refusal_as_status,
@@ -120,10 +121,11 @@ async fn call_unary(
     }
     // From here on the guard counts the message against the budget.
     let message = codec.request_to_protobuf(method.input(), sent.into(), &claim)?;
+    let for_answer = claim.empty_for_same_holder();
     drop((received, claim));
     let mut answers = api.call_grpc(head, head.uri.path(), stream::iter([Ok(message)])).await?;
     let answer = answers.message().await?.ok_or_else(|| Status::internal("a call had no answer"))?;
-    Ok(codec.response_from_protobuf(method.output(), answer)?)
+    Ok(count_until_sent(&for_answer, codec.response_from_protobuf(method.output(), answer)?)?)
 }
 
 async fn call_streaming(

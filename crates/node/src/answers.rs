@@ -1,0 +1,78 @@
+//! An answer counts against the [budget](crate::budget) until it is sent, so a client that reads none cannot fill the node.
+
+use axum::{body::Body, http::HeaderMap, response::Response};
+use bytes::Bytes;
+use http_body::Frame;
+use http_body_util::BodyExt as _;
+use strongroom_types::Refusal;
+
+use crate::{budget::Claim, edge::report_refusal_as_status};
+
+/// A shorter answer is not counted. So a command that is committed is not refused for the sake of its short answer.
+const UNCOUNTED_BYTES_MAX: usize = 16 << 10;
+
+/// The transport drops this with the last byte that it sends, which may be long after the call has ended.
+struct Counted {
+    bytes: Bytes,
+    _claim: Claim,
+}
+
+impl AsRef<[u8]> for Counted {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
+}
+
+/// The same bytes, which count against the holder of `call` for as long as they exist.
+pub(crate) fn count_until_sent(call: &Claim, bytes: Bytes) -> Result<Bytes, Refusal> {
+    if bytes.len() <= UNCOUNTED_BYTES_MAX {
+        return Ok(bytes);
+    }
+    let claim = call.empty_for_same_holder();
+    claim.reserve_bytes(bytes.len() as u64)?;
+    Ok(Bytes::from_owner(Counted { bytes, _claim: claim }))
+}
+
+/// Counts the one message of a gRPC answer. If that does not fit, the refusal ends the answer in its place.
+pub(crate) fn count_grpc_message(call: Claim, response: Response) -> Response {
+    let count = move |frame: Frame<Bytes>| match frame.into_data().map(|bytes| count_until_sent(&call, bytes)) {
+        Ok(Ok(bytes)) => Frame::data(bytes),
+        Ok(Err(refusal)) => {
+            let mut trailers = HeaderMap::new();
+            report_refusal_as_status(&refusal).add_header(&mut trailers).expect("a refusal fits into headers");
+            Frame::trailers(trailers)
+        }
+        Err(trailers) => trailers,
+    };
+    response.map(|body| Body::new(body.map_frame(count)))
+}
+
+#[cfg(test)]
+mod tests {
+    use strongroom_proto::status::to_refusal;
+    use strongroom_types::{KeyHash, Reason};
+    use tonic::Status;
+
+    use super::*;
+    use crate::{budget::Budget, config::MEMORY_BUDGET_BYTES_MIN};
+
+    #[tokio::test]
+    async fn unsent_answers_use_up_the_share_of_their_key_and_of_no_other() {
+        let budget = Budget::new(MEMORY_BUDGET_BYTES_MIN, 0);
+        let message = Bytes::from(vec![0; 4 << 20]);
+        let first_frame = async |key: u8| {
+            let call = budget.empty_claim_for_call(KeyHash::new([key; 32])).empty_for_same_holder();
+            let mut body = count_grpc_message(call, Response::new(message.clone().into())).into_body();
+            body.frame().await.expect("a frame").expect("no error")
+        };
+        let mut unsent = Vec::new();
+        for _ in 0..16 {
+            unsent.push(first_frame(1).await.into_data().expect("within its 64 MiB"));
+        }
+        let trailers = first_frame(1).await.into_trailers().expect("one too many");
+        assert_eq!(to_refusal(&Status::from_header_map(&trailers).expect("a status")).reason, Reason::Overloaded);
+        assert!(first_frame(2).await.is_data());
+        unsent.clear();
+        assert!(first_frame(1).await.is_data());
+    }
+}
