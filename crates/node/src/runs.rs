@@ -59,6 +59,7 @@ impl Runs {
         let seen = nodes.entry(node).or_default();
         if seen.answering.is_none_or(|(_, newest_ms)| newest_ms <= asked_at_ms) {
             seen.answering = Some((run, asked_at_ms));
+            seen.callers.retain(|(caller, _)| *caller != run);
         }
     }
 
@@ -128,7 +129,9 @@ mod tests {
         runs.record_answer(NODE, RunId(2), 2500);
         assert!(!runs.record_call(call_of(1), 2600));
         assert!(!runs.record_call(call_of(2), 3000));
-        assert_eq!(runs.recent_second_processes(3000), []);
+        runs.record_answer(NODE, RunId(3), 3500);
+        assert!(!runs.record_call(call_of(2), 3600), "nor after a second restart");
+        assert_eq!(runs.recent_second_processes(4000), []);
     }
 
     #[test]

@@ -325,15 +325,22 @@ impl Meta {
         Ok(self.join_response())
     }
 
-    /// Keeps a clone from taking a running node's address or disks. A node that was restarted or moved asks again, and
-    /// gets through once its earlier process no longer counts as reachable.
+    /// Keeps a clone from taking a running node's address or disks. The caller must be the process that answers at the
+    /// registered address, or no voter may reach one there. A node that has moved asks again, and then gets through.
     fn refuse_while_other_run_answers(&self, node: NodeId, run: RunId) -> Result<(), Refusal> {
-        let is_other = self.node.runs.answering(node).is_some_and(|answering| answering != run);
-        if is_other && self.node.beats.is_reachable(node, self.node.boottime_ms()) {
-            let what = msg!("node-answers-elsewhere", node);
-            return Err(Refusal::new(Reason::WrongState, Rule::C3, what, msg!("hint-retry-shortly")));
+        if self.node.runs.answering(node) == Some(run) {
+            return Ok(());
         }
-        Ok(())
+        let view_of = |voter| self.node.beats.fresh_answer(voter, self.node.boottime_ms());
+        // Just after its start, this node has heard from nobody.
+        let has_views = self.node.metastore.metrics().leader.and_then(view_of).is_some();
+        let nodes = self.node.directory.nodes();
+        let mut views = nodes.iter().filter(|row| row.voter).filter_map(|row| view_of(row.id));
+        if has_views && views.all(|view| view.unreached_node_ids.contains(&node.0)) {
+            return Ok(());
+        }
+        let what = msg!("node-answers-elsewhere", node);
+        Err(Refusal::new(Reason::NoLeader, Rule::C3, what, msg!("hint-retry-shortly")))
     }
 
     fn join_response(&self) -> JoinResponse {
