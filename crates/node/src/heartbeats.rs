@@ -29,6 +29,9 @@ struct Heartbeat {
     answer: PingResponse,
     digests: VecDeque<(u64, StateDigest)>,
     goal: Goal,
+    /// How long the goal before it was missed. Without this, a replica that is steadily behind would look well each time
+    /// it reaches a goal.
+    last_lag_ms: i64,
 }
 
 /// An entry that this node had applied at some time, and that the other had not when it last answered.
@@ -54,11 +57,22 @@ impl Heartbeats {
         let mut nodes = self.lock();
         let unbroken = nodes.get(&node).filter(|beat| boottime_ms - beat.trusted_at_ms <= REACHABLE_MS);
         let since_ms = unbroken.map_or(boottime_ms, |beat| beat.since_ms);
-        let missed = unbroken.map(|beat| beat.goal).filter(|goal| answer.applied_index < goal.index);
-        let goal = missed.unwrap_or(Goal { index: own.applied_index, since_ms: boottime_ms });
+        let new_goal = Goal { index: own.applied_index, since_ms: boottime_ms };
+        let (goal, last_lag_ms) = match unbroken {
+            Some(beat) if answer.applied_index < beat.goal.index => (beat.goal, beat.last_lag_ms),
+            Some(beat) => (new_goal, beat.answered_at_ms - beat.goal.since_ms),
+            None => (new_goal, 0),
+        };
         let digests = nodes.remove(&node).map(|beat| beat.digests).unwrap_or_default();
-        let mut beat =
-            Heartbeat { answered_at_ms: boottime_ms, trusted_at_ms: boottime_ms, since_ms, answer, digests, goal };
+        let mut beat = Heartbeat {
+            answered_at_ms: boottime_ms,
+            trusted_at_ms: boottime_ms,
+            since_ms,
+            answer,
+            digests,
+            goal,
+            last_lag_ms,
+        };
         if let Some(digest) = digest
             && beat.digests.back() != Some(&digest)
         {
@@ -110,7 +124,7 @@ impl Heartbeats {
 
     /// How long a replica has lacked an entry that this node has applied, as of its last response.
     pub(crate) fn lag_ms(&self, node: NodeId) -> i64 {
-        self.lock().get(&node).map_or(0, |beat| beat.answered_at_ms - beat.goal.since_ms)
+        self.lock().get(&node).map_or(0, |beat| beat.last_lag_ms.max(beat.answered_at_ms - beat.goal.since_ms))
     }
 
     /// The applied index in a node's last response, however old.
@@ -162,7 +176,10 @@ mod tests {
         assert_eq!(lag_after(1000, 10_000, 5000), 0, "it has all that there was a second ago");
         assert_eq!(lag_after(2000, 10_001, 9999), 1000);
         assert_eq!(lag_after(5000, 10_001, 9999), 4000);
-        assert_eq!(lag_after(60_000, 10_002, 9999), 0, "a node that returns is given time");
+        assert_eq!(lag_after(6000, 20_000, 10_000), 4000, "it applies, and is still behind");
+        assert_eq!(lag_after(7000, 20_000, 20_000), 0);
+        assert_eq!(lag_after(8000, 20_001, 20_000), 0);
+        assert_eq!(lag_after(60_000, 20_002, 20_000), 0, "a node that returns is given time");
     }
 
     #[test]

@@ -234,10 +234,10 @@ impl Node {
     }
 
     /// How long another node's replica has been behind this one, if it does not keep up.
-    pub(crate) fn excessive_lag_ms(&self, other: &NodeRow) -> Option<i64> {
-        let lag_ms = self.beats.lag_ms(other.id);
+    pub(crate) fn excessive_lag_ms(&self, other: NodeId) -> Option<i64> {
+        let lag_ms = self.beats.lag_ms(other);
         let is_excessive = Duration::from_millis(lag_ms.unsigned_abs()) > self.timing.scale_duration(LAG_MAX);
-        (is_excessive && other.kind.serves_catalogue()).then_some(lag_ms)
+        is_excessive.then_some(lag_ms)
     }
 
     /// Updates this node's agreed time from the voters' recent readings.

@@ -466,7 +466,7 @@ pub(super) fn status_concerns(
     let is_lost = |id: &NodeId| away.iter().any(|row| row.lost && row.part == NodeOrDisk { node: *id, disk: None });
     let silent = unresponsive_nodes(node, nodes);
     let voters = nodes.iter().filter(|row| row.voter).count();
-    let counts = |row: &&NodeRow| row.voter && !silent.contains(&row.id) && node.excessive_lag_ms(row).is_none();
+    let counts = |row: &&NodeRow| row.voter && !silent.contains(&row.id) && node.excessive_lag_ms(row.id).is_none();
     let left = nodes.iter().filter(counts).count();
     if left < voters && 2 * left.saturating_sub(1) <= voters {
         concerns.push(msg!("voter-quorum-at-risk", reachable = left, voters));
@@ -507,7 +507,7 @@ pub(super) fn status_concerns(
         }
         if let Some(snapshot) = answer.snapshot {
             concerns.push(super::upgrade::catching_up_message(row.id, snapshot));
-        } else if let Some(lag_ms) = node.excessive_lag_ms(row) {
+        } else if let Some(lag_ms) = node.excessive_lag_ms(row.id) {
             concerns.push(msg!("health-node-behind", node = row.id, length = format_duration(lag_ms)));
         }
         concerns.extend(resource_exhaustion_concerns(row.id, &answer, node.best_known_wall_time(rows)?));

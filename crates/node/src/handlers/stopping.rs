@@ -72,7 +72,7 @@ pub(super) fn plan_node_stop(
     } else {
         let staying = voters.iter().filter(|voter| !gone.contains(voter));
         let answers: Vec<_> = staying.filter_map(|voter| views.answers.get(voter).cloned()).collect();
-        let lags = |id| nodes.iter().any(|row| row.id == id && node.excessive_lag_ms(row).is_some());
+        let lags = |id| node.excessive_lag_ms(id).is_some();
         let unfit = voters_unfit_for_quorum(&answers, node.metastore.metrics().last_applied, lags);
         if 2 * (left - unfit.len()) <= voters.len() {
             concerns.extend(unfit.into_iter().map(|node| msg!("voter-cannot-stand-in", node)));

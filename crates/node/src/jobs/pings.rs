@@ -186,6 +186,8 @@ fn update_peer_health_for_placement(node: &Node, of: &NodeRow, answer: Option<Pi
         let (state, error) = said.map_or(("missing", ""), |said| (said.state.as_str(), said.why.as_str()));
         tracing::warn!(peer_id = %of.id, disk = %disk.id, state, error, "a disk takes no shards and is avoided");
     }
-    let own = Meanwhile { boottime_ms: now, applied_index: *node.metastore.watch_applied_index().borrow() };
+    // A storage node has no replica to keep up.
+    let applied_index = if of.kind.serves_catalogue() { *node.metastore.watch_applied_index().borrow() } else { 0 };
+    let own = Meanwhile { boottime_ms: now, applied_index };
     node.beats.record_ping_response(of.id, own, answer);
 }
