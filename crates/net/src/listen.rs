@@ -197,7 +197,8 @@ struct Acceptor {
     listener: TcpListener,
     tls: TlsAcceptor,
     limits: AcceptLimits,
-    seats: Seats<KeyHash>,
+    /// A peer's links for shards have a share of their own, so that they never crowd out its heartbeats.
+    seats: Seats<(KeyHash, bool)>,
     handshake_shares: Shares<IpAddr>,
     handshakes: JoinSet<Result<Verified, RefusedHandshake>>,
     refused: Box<dyn Fn(RefusedHandshake) + Send + Sync>,
@@ -245,7 +246,7 @@ impl Acceptor {
     }
 
     fn seat_connection(&self, Verified { stream, identity }: Verified) -> Option<TlsConnection> {
-        let seat = self.seats.take(identity.key);
+        let seat = self.seats.take((identity.key, carries_shards(&stream)));
         let is_served = seat.as_ref().is_some_and(|seat| seat.refusal.is_none());
         if is_served {
             return Some(TlsConnection { stream, identity, seat: seat?, deadline: None });
@@ -331,7 +332,7 @@ async fn pause_after_accept_error(error: &io::Error) {
 pub struct TlsConnection {
     stream: TlsStream<Socket>,
     identity: PeerIdentity,
-    seat: Seat<KeyHash>,
+    seat: Seat<(KeyHash, bool)>,
     /// The end of a connection that is open only to be refused.
     deadline: Option<Pin<Box<Sleep>>>,
 }
@@ -346,8 +347,12 @@ impl TlsConnection {
     /// Whether it carries shards and no calls: see [`crate::shard_link`].
     #[must_use]
     pub fn carries_shards(&self) -> bool {
-        self.stream.get_ref().1.alpn_protocol().is_some_and(|protocol| protocol.ends_with(SHARDS_SUFFIX))
+        carries_shards(&self.stream)
     }
+}
+
+fn carries_shards(stream: &TlsStream<Socket>) -> bool {
+    stream.get_ref().1.alpn_protocol().is_some_and(|protocol| protocol.ends_with(SHARDS_SUFFIX))
 }
 
 impl Connected for TlsConnection {

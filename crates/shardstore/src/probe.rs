@@ -22,6 +22,10 @@ pub(crate) fn try_write(shared: &Shared, staging: &mut Staging) {
         Ok(()) => shared.refused_bytes.store(0, Ordering::Relaxed),
         // The file holds no shard, so a sync that finds no space loses nothing.
         Err(error) if is_no_space(&error) => shared.note_no_space_for(size_bytes),
+        // The process lacks something, and the disk was not asked.
+        Err(error) if matches!(error.raw_os_error(), Some(libc::EMFILE | libc::ENFILE | libc::ENOMEM)) => {
+            tracing::warn!(disk = %shared.disk, %error, "a write could not be tried");
+        }
         Err(error) => {
             shared.stop_writes(format!("could not write a test file: {error}"));
         }
