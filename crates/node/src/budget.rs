@@ -1,6 +1,7 @@
 //! The memory budget for clients. Uploads, reads and calls are each charged their worst-case cost.
 //!
 //! No kind takes more than three quarters, no caller more than half for one kind, and streams leave an eighth to calls.
+//! Unsent answers get a quarter, and an eighth for one caller.
 //! So stations that upload a backlog block neither a viewing nor an approval. A request that does not fit is refused,
 //! and the client tries another node. Archive copies and re-encoding count too, but leave clients half.
 
@@ -30,6 +31,8 @@ enum Kind {
     Upload,
     Read,
     Call,
+    /// A long answer that is not sent yet. Its client decides for how long, so this kind gets little.
+    Answer,
 }
 
 pub(crate) struct Budget {
@@ -96,6 +99,16 @@ impl Claim {
         self.of.empty_claim(self.holder.0, self.holder.1)
     }
 
+    /// An empty claim for the answer to this call.
+    pub(crate) fn empty_for_answer(&self) -> Self {
+        self.of.empty_claim(self.holder.0, Kind::Answer)
+    }
+
+    /// Counts memory that cannot be refused any more.
+    pub(crate) fn add_bytes_unchecked(&self, more: u64) {
+        self.add_bytes(&mut self.of.lock(), more);
+    }
+
     /// Adds what the entries of a request will [weigh](crate::bodies::weight) once it is decoded.
     pub(crate) fn add_decoding_weight(&self, weight_bytes: u64) -> Result<(), Refusal> {
         if weight_bytes == 0 { Ok(()) } else { self.reserve_bytes(weight_bytes) }
@@ -118,13 +131,17 @@ impl Claim {
         let background = self.of.background.bytes().min(4 * eighth).min(room);
         let all = all + background;
         let alike = if kind == Kind::Upload { alike + background } else { alike };
-        let all_max = eighth * if kind == Kind::Call { 8 } else { 7 };
-        let alike_max = 6 * eighth;
+        let [all_max, alike_max, own_max] = match kind {
+            Kind::Upload | Kind::Read => [7, 6, 4],
+            Kind::Call => [8, 6, 4],
+            Kind::Answer => [8, 2, 1],
+        }
+        .map(|eighths| eighths * eighth);
         // The second half of a kind's allowance is for callers that stay within an equal share, and for each one's first
         // stream. A call grows as it arrives, so it is judged by what it holds.
         let wanted = if kind == Kind::Call || own == 0 { own } else { own + more };
         let is_greedy = 2 * alike >= alike_max && wanted * of_kind().count() as u64 > alike_max;
-        if all + more > all_max || alike + more > alike_max || own + more > 4 * eighth || is_greedy {
+        if all + more > all_max || alike + more > alike_max || own + more > own_max || is_greedy {
             let message = msg!(
                 "memory-budget-exhausted",
                 held_mib = all >> 20,
@@ -133,11 +150,15 @@ impl Claim {
             );
             return Err(Refusal::new(Reason::Overloaded, Cite::NONE, message, msg!("hint-another-node-or-wait")));
         }
+        self.add_bytes(&mut held, more);
+        Ok(())
+    }
+
+    fn add_bytes(&self, held: &mut HashMap<(KeyHash, Kind), u64>, more: u64) {
         if more > 0 {
-            held.insert(self.holder, own + more);
+            *held.entry(self.holder).or_default() += more;
             self.bytes.fetch_add(more, Ordering::Relaxed);
         }
-        Ok(())
     }
 }
 

@@ -32,6 +32,7 @@ use error::Error;
 use headers::{JSON, header_text};
 
 pub(crate) use api::JsonApi;
+pub(crate) use openapi::client_service_descriptors;
 
 /// After an early answer, the rest of a body is discarded until it is silent for this long.
 const DISCARD_SILENCE_MAX: Duration = Duration::from_secs(30);

@@ -10,20 +10,23 @@ use axum::{
     middleware::Next,
     response::Response,
 };
-use prost::Message;
-use prost_types::FileDescriptorSet;
 use strongroom_net::listen::{PeerIdentity, caller_identity};
 use strongroom_profile::act::Act;
-use strongroom_proto::{DESCRIPTORS, handshake, status};
+use strongroom_proto::{handshake, status};
 use strongroom_types::{Joint, Reason, Refusal, Rule, msg};
 use tracing::Instrument;
 
-use crate::{answers, bodies, edge::Edge, metrics, refusals::AtEdge};
+use crate::{
+    answers::{self, Effect},
+    bodies,
+    edge::Edge,
+    json_api::client_service_descriptors,
+    metrics,
+    refusals::AtEdge,
+};
 
 /// The path prefix of Strongroom's gRPC packages.
 const OURS: &str = "/strongroom.";
-/// The package prefix of the peer services, which are not on the client port.
-const PEERS: &str = "strongroom.peer.";
 
 /// Calls that an earlier release offered. Whoever makes one has not tried to delete anything.
 const REMOVED: [&str; 2] =
@@ -40,6 +43,7 @@ enum Sends {
 struct Method {
     client: Sends,
     node: Sends,
+    effect: Effect,
 }
 
 /// Refuses calls that do not exist and callers who are not registered. Passes other calls on.
@@ -66,7 +70,10 @@ pub(crate) async fn refuse_unknown_call_or_caller(State(edge): State<Edge>, requ
         return match method.map(|method| method.node) {
             // A stream has its own claim.
             Some(Sends::Stream) => response,
-            Some(Sends::Message) | None => answers::count_grpc_message(held.empty_for_same_holder(), response),
+            Some(Sends::Message) | None => {
+                let effect = method.map_or(Effect::Reads, |method| method.effect);
+                answers::count_grpc_message(held.empty_for_same_holder(), effect, response)
+            }
         };
     }
     let refusal = no_such_call_refusal(path);
@@ -109,20 +116,17 @@ fn no_such_call_refusal(path: &str) -> Refusal {
 fn known_methods() -> &'static HashMap<String, Method> {
     static KNOWN: OnceLock<HashMap<String, Method>> = OnceLock::new();
     KNOWN.get_or_init(|| {
-        let files = FileDescriptorSet::decode(DESCRIPTORS).expect("the build wrote these descriptors");
-        let paths =
-            files.file.iter().filter(|file| !format!("{}.", file.package()).starts_with(PEERS)).flat_map(|file| {
-                file.service.iter().flat_map(move |service| {
-                    let path = move |method: &str| format!("/{}.{}/{method}", file.package(), service.name());
-                    service.method.iter().map(move |method| {
-                        let sends = |is_stream| if is_stream { Sends::Stream } else { Sends::Message };
-                        let sides =
-                            Method { client: sends(method.client_streaming()), node: sends(method.server_streaming()) };
-                        (path(method.name()), sides)
-                    })
-                })
-            });
-        paths.collect()
+        let sends = |is_stream| if is_stream { Sends::Stream } else { Sends::Message };
+        let mut known = HashMap::new();
+        for service in client_service_descriptors() {
+            for method in service.methods() {
+                let client = sends(method.is_client_streaming());
+                let node = sends(method.is_server_streaming());
+                let path = format!("/{}/{}", service.full_name(), method.name());
+                known.insert(path, Method { client, node, effect: Effect::of_method(&method) });
+            }
+        }
+        known
     })
 }
 

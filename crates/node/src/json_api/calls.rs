@@ -23,7 +23,7 @@ use super::{
     openapi::client_service_descriptors,
 };
 use crate::{
-    answers::count_until_sent,
+    answers::{Effect, count_until_sent},
     bodies::{self, weight},
     budget::Claim,
     edge::report_refusal_as_status,
@@ -125,7 +125,11 @@ async fn call_unary(
     drop((received, claim));
     let mut answers = api.call_grpc(head, head.uri.path(), stream::iter([Ok(message)])).await?;
     let answer = answers.message().await?.ok_or_else(|| Status::internal("a call had no answer"))?;
-    Ok(count_until_sent(&for_answer, codec.response_from_protobuf(method.output(), answer)?)?)
+    Ok(count_until_sent(
+        &for_answer,
+        Effect::of_method(method),
+        codec.response_from_protobuf(method.output(), answer)?,
+    )?)
 }
 
 async fn call_streaming(

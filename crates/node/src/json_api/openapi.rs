@@ -192,7 +192,7 @@ fn proto_comment(file: &FileDescriptor, path: &[i32]) -> &'static str {
 }
 
 /// The services of the client port.
-pub(super) fn client_service_descriptors() -> impl Iterator<Item = ServiceDescriptor> {
+pub(crate) fn client_service_descriptors() -> impl Iterator<Item = ServiceDescriptor> {
     DESCRIPTORS.services().filter(|service| !service.full_name().starts_with("strongroom.peer."))
 }
 
