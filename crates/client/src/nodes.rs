@@ -28,7 +28,7 @@ enum Rank {
     Configured,
     /// Any other node that the cluster hears from.
     Answering,
-    /// The cluster does not hear from it, or no longer names it.
+    /// The cluster does not hear from it or no longer names it, or a firewall seems to hide it.
     Doubtful,
     Silent,
 }
@@ -119,8 +119,7 @@ impl Nodes {
         let mut choice = self.answering_addresses(now, Rank::Near);
         // A client that is served at an address which the cluster does not know is behind a proxy or NAT.
         if choice.is_empty() && self.memory.find_named(&self.current).is_some() {
-            let worst = if self.has_unreached_learned_node(now) { Rank::Configured } else { Rank::Answering };
-            choice = self.answering_addresses(now, worst);
+            choice = self.answering_addresses(now, Rank::Answering);
         }
         self.take_turn(&choice)
     }
@@ -204,6 +203,8 @@ impl Nodes {
         let district = self.district_of(address);
         if self.is_silent(address, now) {
             Rank::Silent
+        } else if !self.is_configured(address) && self.has_unreached_learned_node(now) {
+            Rank::Doubtful
         } else if district.is_some() && district == self.district.as_deref() {
             Rank::Near
         } else if self.is_configured(address) && !self.memory.has_other(address) {
@@ -219,12 +220,12 @@ impl Nodes {
         self.memory.find_named(address)?.district.as_deref()
     }
 
-    /// The silence of an address that the cluster does not name has no end, so that nobody waits again and again for a
-    /// removed node that is still in the context.
+    /// The silence of an address that the cluster no longer names has no end, so that nobody waits again and again for a
+    /// removed node that is still in the context. One that it never named may be a proxy, and the only way in.
     fn is_silent(&self, address: &str, now: UnixMillis) -> bool {
-        let is_unnamed = !self.memory.named.is_empty() && self.memory.find_named(address).is_none();
+        let has_left = self.memory.has_other(address);
         let since = self.memory.silent.get(address);
-        since.is_some_and(|since| is_unnamed || (0..SILENT_MS).contains(&now.0.saturating_sub(*since)))
+        since.is_some_and(|since| has_left || (0..SILENT_MS).contains(&now.0.saturating_sub(*since)))
     }
 
     fn best_address(&self, now: UnixMillis) -> String {
@@ -243,7 +244,7 @@ impl Nodes {
         addresses.get(self.turn.checked_rem(addresses.len())?).cloned()
     }
 
-    /// The sign of a firewall: each further node that it hides would hold an upload up.
+    /// The sign of a firewall: each further node that it hides would hold a call up.
     fn has_unreached_learned_node(&self, now: UnixMillis) -> bool {
         let answering = self.memory.named.iter().filter(|node| node.district.is_some());
         answering.map(|node| &node.address).any(|address| !self.is_configured(address) && self.is_silent(address, now))

@@ -49,11 +49,17 @@ class District:
 
     def following(self, endpoint: str) -> str:
         endpoints = self._endpoints
+        # A learned node that is silent is the sign of a firewall, and each further one would cost a timeout.
+        if any(self._is_silent(one) for one in endpoints if one not in self._context.endpoints):
+            endpoints = [one for one in self._context.endpoints if not self._is_silent(one)] or endpoints
         return endpoints[(endpoints.index(endpoint) + 1) % len(endpoints)] if endpoint in endpoints else endpoints[0]
 
     def nearest(self, endpoint: str, tried: Collection[str] = ()) -> str:
         """`endpoint`, unless it is of another district and the own one has a node that is worth a try."""
-        now = time.monotonic()
-        able = [one for one in self._near if one not in tried and self._silent_until.get(one, now) <= now]
+        able = [one for one in self._near if one not in tried and not self._is_silent(one)]
         # Chance spreads the docks of a district over its nodes.
         return random.choice(able) if able and endpoint not in able else endpoint
+
+    def _is_silent(self, endpoint: str) -> bool:
+        now = time.monotonic()
+        return self._silent_until.get(endpoint, now) > now

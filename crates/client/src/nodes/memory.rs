@@ -4,10 +4,10 @@
 //! starts from the context's endpoints again, so its errors end nothing.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use strongroom_files::file;
 use strongroom_i18n::text_file;
 use strongroom_net::channel::split_host_and_port;
 use strongroom_net::pki::is_valid_host;
@@ -45,10 +45,11 @@ impl Memory {
         stored.filter(Self::is_usable).unwrap_or_default()
     }
 
+    /// Every call waits meanwhile, so the file is not synced. A torn one is ignored.
     pub(super) fn write(&self, path: &Path) {
         let bytes = serde_json::to_vec(self).expect("strings and numbers have a JSON form");
-        let written = path.parent().map_or(Ok(()), file::create_folder_durably);
-        if let Err(error) = written.and_then(|()| file::replace_atomically(path, &bytes)) {
+        let written = path.parent().map_or(Ok(()), fs::create_dir_all);
+        if let Err(error) = written.and_then(|()| fs::write(path, bytes)) {
             tracing::warn!(path = %path.display(), %error, "the cluster's nodes are not remembered for the next start");
         }
     }

@@ -86,6 +86,22 @@ fn a_client_behind_a_proxy_stays_with_it() {
 }
 
 #[test]
+fn a_proxy_that_failed_once_is_asked_first_again() {
+    let mut nodes = new_nodes(&["proxy:1"], "");
+    answer(&mut nodes, &TOWN, NOW);
+    nodes.note_silence("proxy:1", NOW);
+    assert_eq!(nodes.ranked_addresses(LATER)[0], "proxy:1");
+}
+
+#[test]
+fn a_firewall_before_the_own_district_costs_one_wait() {
+    let mut nodes = new_nodes(&["a:1"], "district = 'd2'");
+    answer(&mut nodes, &TOWN, NOW);
+    nodes.note_silence("b:1", NOW);
+    assert_eq!(nodes.next_address("b:1", &mut BTreeSet::new(), NOW), "a:1");
+}
+
+#[test]
 fn a_context_with_only_endpoints_leads_nowhere_else() {
     let mut nodes = new_nodes(&["a:1"], "district = 'd2'\nonly-endpoints = true");
     assert!(!nodes.needs_answer_before_upload());
@@ -143,6 +159,7 @@ fn the_next_command_begins_where_this_one_ended() {
     let folder = tempfile::tempdir().expect("a folder");
     let start = |endpoints: &[&str], more| Nodes::new(&context(endpoints, more), Some(folder.path()), LATER);
     let mut first = start(&["gone:1", "a:1"], "");
+    answer(&mut first, &[("gone:1", "d1"), TOWN[0]], NOW);
     first.note_silence("gone:1", NOW);
     first.turn_to("a:1");
     answer(&mut first, &TOWN, NOW);

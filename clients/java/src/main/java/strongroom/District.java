@@ -84,6 +84,12 @@ final class District {
 
     String following(String endpoint) {
         List<String> all = endpoints;
+        List<String> own =
+                context.endpoints.stream().filter(one -> !silentSinceNs.containsKey(one)).collect(Collectors.toList());
+        // A learned node that is silent is the sign of a firewall, and each further one would cost a timeout.
+        if (!own.isEmpty() && !context.endpoints.containsAll(silentSinceNs.keySet())) {
+            all = own;
+        }
         return all.get((all.indexOf(endpoint) + 1) % all.size());
     }
 
