@@ -27,12 +27,18 @@ impl Node {
                 msg!("hint-ask-voter-for-renewal"),
             )
         })?;
+        let wall = self.agreed_wall_time()?;
         let (clock, new_host) = {
             let rows = self.catalog.read().await?;
-            (clock::read(&*rows).map_err(internal_refusal)?, host_to_add(&*rows, node, shown)?)
+            (clock::read(&*rows).map_err(internal_refusal)?, host_to_add(&*rows, node, shown))
         };
+        // A name that is refused must not let the certificate expire for the names that it has.
+        let is_due = pki::parse_facts(shown.as_bytes())
+            .is_ok_and(|it| it.not_after.ms_since(wall) <= pki::RENEWED_BEFORE_MS)
+            || pki::is_dated_ahead(shown, wall);
+        let new_host = if is_due { new_host.unwrap_or_default() } else { new_host? };
         // Compliance time is never ahead, whatever the wall clocks show.
-        let now = clock.t.plus_ms(-clock.trial_ms)..=self.agreed_wall_time()?;
+        let now = clock.t.plus_ms(-clock.trial_ms)..=wall;
         let renewed =
             voter.renew_server_certificate(shown, key, node, new_host.as_deref(), &self.renewing.clients_pem, now);
         let renewed = renewed.map_err(|error| Refusal::invalid(argument!(error)))?;
