@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use strongroom_files::{at_rest::Key, file, file_name};
-use strongroom_media::{Content, EarlierChapters, Entry, FileDescription, Kind, TypedValues};
+use strongroom_media::{Content, EarlierChapters, Entry, FileDescription, Kind, Stopped, TypedValues};
 use strongroom_types::{Message, UnixMillis, msg};
 
 /// Pieces of an original by which it is known again, and their bytes together. One that has no more is read whole.
@@ -175,21 +175,26 @@ fn classify_file(path: &Path, within: &str, size_bytes: u64) -> Kind {
     if by(&Content::default()) == Kind::Recording {
         return Kind::Recording;
     }
-    match File::open(path).map(|file| probe_content((&file, None), size_bytes)) {
+    match File::open(path).and_then(|file| probe_content((&file, None), size_bytes)) {
         Ok((content, true)) => by(&content),
         Ok((_, false)) | Err(_) => Kind::Recording,
     }
 }
 
-/// With whether every read succeeded, and the parser came to its end.
-fn probe_content((file, key): (&File, Option<&Key>), size_bytes: u64) -> (Content, bool) {
+/// With whether every read succeeded, and the parser came to its end. A parser that could not be started says nothing
+/// of the file, so that is an error, and the file is tried again.
+fn probe_content((file, key): (&File, Option<&Key>), size_bytes: u64) -> io::Result<(Content, bool)> {
     let mut is_read = true;
     let content = strongroom_media::probe_content(size_bytes, &mut |offset, buffer| {
         file.read_exact_at(buffer, offset).inspect_err(|_| is_read = false)?;
         key.iter().for_each(|key| key.apply_keystream(offset, buffer));
         Ok(())
     });
-    content.map_or_else(|_| (Content::default(), false), |content| (content, is_read))
+    match content {
+        Ok(content) => Ok((content, is_read)),
+        Err(Stopped::OverLimit(_) | Stopped::Panicked) => Ok((Content::default(), false)),
+        Err(stopped @ Stopped::NotStarted(_)) => Err(io::Error::other(stopped.cause().into_error())),
+    }
 }
 
 fn append_folder_entries(folder: &Path, inside: &mut Vec<PathBuf>) -> io::Result<()> {
@@ -228,8 +233,7 @@ fn is_own_receipt(path: &Path) -> bool {
 /// Reads the facts of a file. `within` is its path on its card, or its name. It blocks. A file that fails after it was
 /// opened has unknown facts.
 pub fn read_file_description(path: &Path, within: &str, typed: &TypedValues) -> Result<FileDescription, Message> {
-    let read =
-        |file: File| Ok(read_description_from_copy((&file, None), &file.metadata()?, (path, within), None, typed));
+    let read = |file: File| read_description_from_copy((&file, None), &file.metadata()?, (path, within), None, typed);
     File::open(path).and_then(read).map_err(|error| unreadable_message(path, &error))
 }
 
@@ -239,14 +243,13 @@ fn unreadable_message(path: &Path, error: &io::Error) -> Message {
 
 /// The facts of a file by its own `metadata` and the content of its `copy`. Earlier chapters are looked for beside `path`,
 /// and `named` is as [`Entry`] has it. It blocks.
-#[must_use]
 pub fn read_description_from_copy(
     copy: (&File, Option<&Key>),
     metadata: &Metadata,
     (path, within): (&Path, &str),
     named: Option<(UnixMillis, Option<i64>)>,
     typed: &TypedValues,
-) -> FileDescription {
+) -> io::Result<FileDescription> {
     let zone = file::mount_kind_and_options(metadata)
         .and_then(|(kind, options)| shift_to_beijing_time_for_mount(&kind, &options));
     let time = |time| unix_millis(time).plus_ms(zone.map_or(0, |(shift_minutes, _)| shift_minutes * 60_000));
@@ -260,13 +263,13 @@ pub fn read_description_from_copy(
         named,
         earlier_chapters: probe_earlier_chapters(path),
     };
-    strongroom_media::decide_file_facts(&entry, &probe_content(copy, metadata.len()).0, typed)
+    Ok(strongroom_media::decide_file_facts(&entry, &probe_content(copy, metadata.len())?.0, typed))
 }
 
 fn probe_earlier_chapters(path: &Path) -> Option<EarlierChapters> {
     let content = |name: &String| {
         let file = File::open(Some(path.with_file_name(name)).filter(|path| path.is_file())?).ok()?;
-        Some(probe_content((&file, None), file.metadata().ok()?.len()).0)
+        Some(probe_content((&file, None), file.metadata().ok()?.len()).ok()?.0)
     };
     let names = strongroom_media::earlier_chapter_names(path.file_name()?.to_str()?);
     EarlierChapters::from_contents(&names.iter().map(content).collect::<Option<Vec<_>>>()?)

@@ -279,6 +279,6 @@ impl Watch<'_> {
 
 fn is_unfinished_recording(file: &PlannedFile) -> bool {
     let read = reading::open_regular_file(&file.found.path)
-        .and_then(|source| Ok(file.read_file_description((&source, None), &source.metadata()?)));
+        .and_then(|source| file.read_file_description((&source, None), &source.metadata()?));
     read.is_ok_and(|read| read.facts.findings.contains(&Finding::Unfinished))
 }

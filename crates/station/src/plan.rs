@@ -186,8 +186,11 @@ pub(crate) fn plan_files(found: Vec<FoundFile>, models: &[CameraModel]) -> Vec<P
 
 impl PlannedFile {
     /// The facts that it would be sealed with, from its own `metadata` and the content of its `copy`.
-    #[must_use]
-    pub fn read_file_description(&self, copy: (&File, Option<&Key>), metadata: &Metadata) -> FileDescription {
+    pub fn read_file_description(
+        &self,
+        copy: (&File, Option<&Key>),
+        metadata: &Metadata,
+    ) -> std::io::Result<FileDescription> {
         let named = self.named.as_ref().and_then(|named| named.time);
         let mut described = card::read_description_from_copy(
             copy,
@@ -195,9 +198,9 @@ impl PlannedFile {
             (&self.found.path, &self.found.within),
             named,
             &TypedValues::default(),
-        );
+        )?;
         described.facts.findings.extend(&self.findings);
-        described
+        Ok(described)
     }
 }
 

@@ -216,7 +216,7 @@ impl Docking {
         let metadata = source.metadata()?;
         let mut read = file
             .planned
-            .read_file_description(copy.map_or((&source, None), |(copy, key)| (copy, Some(key))), &metadata);
+            .read_file_description(copy.map_or((&source, None), |(copy, key)| (copy, Some(key))), &metadata)?;
         let ended = read.end.plus_ms(self.offset_ms.unwrap_or(0).saturating_neg());
         read.facts.findings.extend(
             (self.knows_the_time && ended.ms_since(self.key.0) > CLOCK_TOLERANCE_MS).then_some(Finding::ClockFault),

@@ -84,7 +84,7 @@ impl<'a> Taken<'a> {
     fn from_planned_file(planned: &'a PlannedFile) -> std::io::Result<Self> {
         let file = File::open(&planned.found.path)?;
         let metadata = file.metadata()?;
-        let read = planned.read_file_description((&file, None), &metadata);
+        let read = planned.read_file_description((&file, None), &metadata)?;
         Ok(Self {
             planned,
             size_bytes: metadata.len(),
