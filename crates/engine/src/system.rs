@@ -88,6 +88,8 @@ pub struct Engine {
     pub(crate) openings: Arc<Permits>,
     /// One permit for each file whose facts are being read. Its holder may wait for a chunk's permit, and never the reverse.
     pub(crate) parsers: Arc<Permits>,
+    /// The same for originals that are in memory, which must not wait behind chunks that are read back.
+    pub(crate) small_parsers: Arc<Permits>,
     /// One permit for each chunk that meets its policy and stays in memory for its late puts.
     pub(crate) late_chunks: Arc<Semaphore>,
     pub(crate) repair_memory: Arc<crate::repair::memory::Memory>,
@@ -133,7 +135,8 @@ impl Engine {
             streamed_chunks: Permits::adaptive(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             small_chunks: Permits::adaptive(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             openings: Permits::adaptive(limits::GATEWAY_CHUNKS_IN_FLIGHT),
-            parsers: Permits::fixed(strongroom_media::WORKERS_KEPT),
+            parsers: Permits::fixed(strongroom_media::WORKERS_KEPT / 2),
+            small_parsers: Permits::fixed(strongroom_media::WORKERS_KEPT / 2),
             late_chunks: Arc::new(Semaphore::new(limits::GATEWAY_LATE_CHUNKS)),
             spare_chunks: Arc::new(Semaphore::new(crate::read::ahead::SPARE_CHUNKS)),
         }

@@ -59,7 +59,7 @@ impl Engine {
     async fn probe_in_turns(&self, caller: Caller, mut waiting: VecDeque<Bytes>) -> Vec<Content> {
         let mut contents = Vec::new();
         while !waiting.is_empty() {
-            let permit = self.parsers.acquire(caller).await;
+            let permit = self.small_parsers.acquire(caller).await;
             let turn = tokio::task::spawn_blocking(move || {
                 let _permit = permit;
                 let began = Instant::now();
