@@ -69,11 +69,12 @@ compile() {
 }
 
 # Conda-forge's shared library exports all of its C++, and resolving those names takes a sixth of a short command's time.
-# So its static library is linked into one that exports only the C functions.
+# So its static library is linked into one that exports only the C functions. Conda-forge's assembler marks more
+# instructions as relaxable than older linkers know, and GNU ld 2.40 turns a push of an address into a call of it.
 link_c_library() {
     local lib=$conda_folder/env/lib
     echo '{ global: rocksdb_*; local: *; };' >"$conda_folder/exports"
-    cc -shared -o "$1" -Wl,--gc-sections,--as-needed,--no-undefined -Xlinker "--version-script=$conda_folder/exports" \
+    cc -shared -o "$1" -Wl,--no-relax,--gc-sections,--as-needed,--no-undefined -Xlinker "--version-script=$conda_folder/exports" \
         -Wl,--whole-archive "$lib/librocksdb.a" -Wl,--no-whole-archive \
         -L"$lib" -Xlinker "-rpath=$lib" -lgflags -lsnappy -l:libz.so.1 -llz4 -lzstd -lstdc++ -lm
 }
@@ -107,7 +108,8 @@ case "${1:-}" in
     source) from_source ;;
     dev)
         lock "$conda_folder"
-        if [ -e "$conda_folder/librocksdb-c.so" ] || install_from_conda; then
+        # A library that an earlier version of this script has linked is linked again.
+        if [ "$conda_folder/librocksdb-c.so" -nt scripts/rocksdb.sh ] || install_from_conda; then
             echo "$conda_folder"
         else
             from_source

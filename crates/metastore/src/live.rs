@@ -545,6 +545,20 @@ mod tests {
         Change { table: TableId(table), key: key.to_vec(), old: None, new: Some(value.to_vec()) }
     }
 
+    /// RocksDB opens only the first sixteen tables at once, and reads the properties of the others by another path.
+    #[test]
+    fn a_state_of_many_tables_opens() {
+        let dir = tempfile::tempdir().unwrap();
+        let live = Live::open_for_bulk_load(dir.path()).unwrap();
+        for number in 0..20 {
+            live.write_entry_changes(&[insert_change(7, &[number], b"row")], &Applied::default()).unwrap();
+            live.flush().unwrap();
+        }
+        drop(live);
+        let live = Live::open(dir.path()).unwrap();
+        assert_eq!(live.read_row(TableId(7), &[0]).unwrap(), Some(b"row".to_vec()));
+    }
+
     #[test]
     fn reads_and_scans_agree_with_rows_in_memory() {
         let dir = tempfile::tempdir().unwrap();
