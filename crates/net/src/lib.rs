@@ -21,4 +21,5 @@ mod socket;
 pub mod tls;
 pub mod token;
 pub mod tuning;
+pub mod turns;
 pub mod web;

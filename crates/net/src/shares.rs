@@ -32,7 +32,7 @@ struct Held<C> {
 
 /// One place, given back when this is dropped.
 #[derive(Debug)]
-pub struct Place<C: Copy + Eq + Hash> {
+pub struct Place<C: Clone + Eq + Hash> {
     of: Shares<C>,
     client: C,
 }
@@ -45,7 +45,7 @@ pub struct ShareUsed {
     max: usize,
 }
 
-impl<C: Copy + Eq + Hash> Shares<C> {
+impl<C: Clone + Eq + Hash> Shares<C> {
     #[must_use]
     pub fn new(count_max: usize) -> Self {
         let held = Mutex::new(Held { count: 0, by_client: HashMap::new() });
@@ -67,7 +67,7 @@ impl<C: Copy + Eq + Hash> Shares<C> {
         loop {
             // It is made before the attempt, so that it hears of a place that is freed right after.
             let freed = self.0.freed.notified();
-            if let Ok(place) = self.take(client) {
+            if let Ok(place) = self.take(client.clone()) {
                 return place;
             }
             freed.await;
@@ -81,7 +81,7 @@ impl<C: Copy + Eq + Hash> Shares<C> {
             return Err(ShareUsed { own, all: held.count, max: self.0.count_max });
         }
         held.count += 1;
-        held.by_client.insert(client, own + 1);
+        held.by_client.insert(client.clone(), own + 1);
         Ok(Place { of: self.clone(), client })
     }
 
@@ -91,12 +91,12 @@ impl<C: Copy + Eq + Hash> Shares<C> {
     }
 }
 
-impl<C: Copy + Eq + Hash> Drop for Place<C> {
+impl<C: Clone + Eq + Hash> Drop for Place<C> {
     fn drop(&mut self) {
         let mut held = self.of.lock();
         held.count -= 1;
         if let Some(own @ 2..) = held.by_client.remove(&self.client) {
-            held.by_client.insert(self.client, own - 1);
+            held.by_client.insert(self.client.clone(), own - 1);
         }
         drop(held);
         self.of.0.freed.notify_waiters();

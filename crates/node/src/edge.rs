@@ -27,7 +27,10 @@ use strongroom_machine::{
     Answer, Idempotency, confined,
     error::{internal_refusal, refusal_from_stop},
 };
-use strongroom_net::listen::{PeerIdentity, caller_identity};
+use strongroom_net::{
+    listen::{PeerIdentity, caller_identity},
+    turns::Turns,
+};
 use strongroom_profile::act::Act;
 use strongroom_proto::{
     DECISION_HEADER, LOGIN_HEADER, PASSKEY_HEADER, SOURCE_HEADER, convert, identity::Assertion, rpc::Call, status,
@@ -45,7 +48,6 @@ use crate::{
     node::Node,
     refusals::{AtEdge, Refusals},
     streams::Streams,
-    turns::Turns,
 };
 
 pub(crate) use signing::Intercepted;
@@ -61,8 +63,8 @@ pub(crate) struct Edge {
     pub(crate) streams: Arc<Streams>,
     pub(crate) budget: Arc<Budget>,
     pub(crate) calls: Calls,
-    pub(crate) previews: Arc<Turns>,
-    pub(crate) rehearsals: Arc<Turns>,
+    pub(crate) previews: Arc<Turns<KeyHash>>,
+    pub(crate) rehearsals: Arc<Turns<KeyHash>>,
 }
 
 /// A caller, identified by the key from the TLS handshake or by the key of their console login. The rows say which

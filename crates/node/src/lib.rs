@@ -34,7 +34,6 @@ mod edge;
 mod incomplete;
 mod node_headers;
 mod streams;
-mod turns;
 mod unknown;
 
 mod disk_states;
