@@ -57,6 +57,11 @@ impl<C: Clone + Eq + Hash> Shares<C> {
         self.take_if_enough_free(client, FREE_PER_HELD)
     }
 
+    /// The same with a share of half, for a resource with so few places that a fifth would not do for one client's work.
+    pub fn take_up_to_half(&self, client: C) -> Result<Place<C>, ShareUsed> {
+        self.take_if_enough_free(client, 1)
+    }
+
     /// Any free place, for a proxy whose own clients have shares of something else.
     pub fn take_for_proxy(&self, proxy: C) -> Result<Place<C>, ShareUsed> {
         self.take_if_enough_free(proxy, 0)

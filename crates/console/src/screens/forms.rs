@@ -1,16 +1,17 @@
 //! 文书: the forms of a matter, as PDF.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use bytes::Bytes;
 use maud::{Html, html};
 use strongroom_client::Failure;
 use strongroom_film::transcript::Transcript;
 use strongroom_forms::{DISC_NO, FieldValues, FormError, FormSubject, Kind, Printer, SubjectKind};
+use strongroom_net::turns::Turns;
 use strongroom_proto::case::ListCaseItemsRequest;
 use strongroom_proto::search::SearchItemsRequest;
 use strongroom_types::{ItemId, TypedTime};
-use tokio::sync::Semaphore;
 
 use crate::form::{self, Field, Form};
 use crate::handler::routes;
@@ -26,7 +27,7 @@ routes! {
 }
 
 /// Each print is a process. Further ones wait.
-static PRINTS: Semaphore = Semaphore::const_new(2);
+static PRINTS: LazyLock<Turns<String>> = LazyLock::new(|| Turns::new(2));
 
 /// Leads from the page of a matter to its forms.
 pub(super) fn forms_button(v: &PageRequest, of: &str, about: &str) -> Html {
@@ -220,7 +221,7 @@ fn form_error_to_stop(v: &PageRequest, error: FormError) -> Stop {
 async fn render_and_download_pdf(v: &PageRequest, form: &strongroom_forms::Form) -> Answer {
     let stop = |error| form_error_to_stop(v, error);
     let printer = Printer::find(None).map_err(stop)?;
-    let _turn = PRINTS.acquire().await;
+    let _turn = PRINTS.wait_for_turn(v.me.name.clone()).await;
     let pdf = printer.render_pdf(form).await.map_err(stop)?;
     Ok(Reply::download(&form.file_name("pdf"), "application/pdf", pdf))
 }

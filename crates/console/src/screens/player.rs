@@ -49,8 +49,8 @@ use crate::words::t;
 use crate::{streaming, time};
 pub(super) use cameras::gaps_html;
 pub(super) use media::{
-    FILMS, PICTURES, acquire_conversion_permit, requested_position_seconds, serve_range, serve_transcoded_stream,
-    stream_while_view_is_open,
+    PICTURES, acquire_conversion_permit, requested_position_seconds, serve_range, serve_transcoded_stream,
+    stream_while_view_is_open, take_place_for_film,
 };
 pub(super) use playlist::fetch_case_item_ids;
 pub(super) use stage::Stage;

@@ -185,7 +185,7 @@ pub(super) async fn serve_transcoded_stream(v: &PageRequest) -> Answer {
 pub(super) async fn serve_frame_times(v: &PageRequest) -> Answer {
     let copy = streaming::require_open_viewing(v, Purpose::Copy)?;
     let probed = probe_item(v, &copy).await?;
-    let _turn = player::PICTURES.acquire().await;
+    let _turn = player::PICTURES.wait_for_turn(v.me.name.clone()).await;
     let frames =
         session_item_in_path(v, &copy)?.frame_times_around(&probed, player::requested_position_seconds(v)?).await;
     body_or_failure_reply(v, "application/json", frames.map(|seconds| format!("{seconds:?}").into()))
@@ -196,7 +196,7 @@ pub(super) async fn serve_loudness(v: &PageRequest) -> Answer {
     let source = session_item_in_path(v, &copy)?;
     let probed = probe_item(v, &copy).await?;
     let body = async {
-        let turn = player::acquire_conversion_permit(&player::FILMS)?;
+        let turn = player::take_place_for_film(&v.me.name)?;
         Ok(player::stream_while_view_is_open(v, copy.session, turn, source.stream_loudness(&probed).await?))
     };
     body_or_failure_reply(v, "application/octet-stream", Box::pin(body).await)

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::LazyLock;
 
 use axum::body::Body;
 use bytes::Bytes;
@@ -12,6 +13,8 @@ use strongroom_client::Failure;
 use strongroom_film::ffmpeg::SearchDepth;
 use strongroom_film::ffmpeg::viewing::{ProbedFile, SessionItem};
 use strongroom_film::media;
+use strongroom_net::shares::{Place, Shares};
+use strongroom_net::turns::Turns;
 use strongroom_proto::convert;
 use strongroom_types::{SessionId, limits, msg};
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -23,9 +26,9 @@ use crate::streaming;
 use crate::viewings::{Purpose, Shown, Viewing};
 
 /// Each is a process for as long as its page is open.
-pub(crate) static FILMS: Semaphore = Semaphore::const_new(16);
+static FILMS: LazyLock<Shares<String>> = LazyLock::new(|| Shares::new(16));
 /// Each is a process for a moment. Further ones wait.
-pub(crate) static PICTURES: Semaphore = Semaphore::const_new(2);
+pub(crate) static PICTURES: LazyLock<Turns<String>> = LazyLock::new(|| Turns::new(2));
 const PICTURE_WIDTH: u32 = 2560;
 const THUMBNAIL_WIDTH: u32 = 192;
 
@@ -114,7 +117,7 @@ pub(crate) async fn serve_transcoded_stream(v: &PageRequest, source: &SessionIte
     if v.header("sec-fetch-dest") != "video" || !["", "bytes=0-"].contains(&v.header("range")) {
         return Err(forbidden_error());
     }
-    let turn = acquire_conversion_permit(&FILMS).map_err(|failure| v.stop_from_failure(&failure))?;
+    let turn = take_place_for_film(&v.me.name).map_err(|failure| v.stop_from_failure(&failure))?;
     let film = Box::pin(source.stream_as_mp4(probed, requested_position_seconds(v)?))
         .await
         .map_err(|failure| v.stop_from_failure(&failure))?;
@@ -125,6 +128,10 @@ pub(crate) async fn serve_transcoded_stream(v: &PageRequest, source: &SessionIte
     ))
 }
 
+pub(crate) fn take_place_for_film(person: &str) -> Result<Place<String>, Failure> {
+    FILMS.take_up_to_half(person.to_owned()).map_err(|_| Failure::failed(msg!("console-busy-converting")))
+}
+
 pub(crate) fn acquire_conversion_permit(of: &'static Semaphore) -> Result<SemaphorePermit<'static>, Failure> {
     of.try_acquire().map_err(|_| Failure::failed(msg!("console-busy-converting")))
 }
@@ -133,7 +140,7 @@ pub(crate) fn acquire_conversion_permit(of: &'static Semaphore) -> Result<Semaph
 pub(crate) fn stream_while_view_is_open(
     v: &PageRequest,
     session: SessionId,
-    turn: SemaphorePermit<'static>,
+    turn: impl Send + 'static,
     pieces: impl Stream<Item = io::Result<Bytes>> + Send + 'static,
 ) -> Body {
     let console = v.console.clone();
@@ -152,7 +159,7 @@ pub(super) async fn serve_picture(v: &PageRequest) -> Answer {
         return Err(forbidden_error());
     }
     let source = session_item(v, &viewing);
-    let _turn = PICTURES.acquire().await;
+    let _turn = PICTURES.wait_for_turn(v.me.name.clone()).await;
     let made = match v.parse_optional_param("page")? {
         Some(number) => source.render_pdf_page(number).await,
         None => {
@@ -185,4 +192,16 @@ fn session_item<'a>(v: &'a PageRequest, viewing: &'a Viewing) -> SessionItem<'a>
 
 fn forbidden_error() -> Stop {
     Stop::Shown(Reply::raw(StatusCode::FORBIDDEN, &[], Body::empty()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_person_with_many_open_players_leaves_room_for_the_others() {
+        let take_all = |person| std::iter::from_fn(|| take_place_for_film(person).ok()).collect::<Vec<_>>();
+        let held = ["legal", "head", "inspector"].map(take_all);
+        assert_eq!(held.each_ref().map(Vec::len), [8, 4, 2], "the second still reviews four cameras at once");
+    }
 }

@@ -6,14 +6,15 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
+use std::sync::LazyLock;
 
 use axum::body::Bytes;
 use prost::Message as _;
 use strongroom_media::{Content, Entry, Kind, TypedValues};
+use strongroom_net::turns::Turns;
 use strongroom_proto::ingest::OriginalDescription;
 use strongroom_types::media_facts::Source;
 use strongroom_types::{MediaType, UnixMillis};
-use tokio::sync::Semaphore;
 
 use super::urlencoded_answer;
 use crate::page_request::PageRequest;
@@ -25,7 +26,7 @@ const BLOCK_BYTES: u64 = 256 << 10;
 const BLOCKS_MAX: usize = 128;
 
 /// Each parser is a process with memory of its own.
-static PARSERS: Semaphore = Semaphore::const_new(4);
+static PARSERS: LazyLock<Turns<String>> = LazyLock::new(|| Turns::new(4));
 
 pub(super) async fn probe_file_blocks(v: &PageRequest) -> Answer {
     let size_bytes = v.parse_param::<u64>("size")?;
@@ -45,9 +46,9 @@ pub(super) async fn probe_file_blocks(v: &PageRequest) -> Answer {
         blocks.insert(number, body.split_to(bytes));
     }
 
-    let permit = PARSERS.acquire().await.expect("it is never closed");
+    let turn = PARSERS.wait_for_turn(v.me.name.clone()).await;
     let probing = tokio::task::spawn_blocking(move || {
-        let _permit = permit;
+        let _turn = turn;
         (probe_blocks(size_bytes, &blocks), blocks)
     });
     let ((content, lacking), blocks) = probing.await.map_err(|_| incomplete_facts_error(v))?;
