@@ -56,7 +56,9 @@ pub(crate) struct Steward {
 #[tonic::async_trait]
 impl StewardService for Steward {
     async fn check_in(&self, request: Request<CheckInRequest>) -> Result<Response<CheckInResponse>, Status> {
-        if peer::is_from_second_process(&self.node, &self.refusals, &request, RunId(request.get_ref().run_id))? {
+        if let Some(run) = request.get_ref().run_id.map(RunId)
+            && peer::is_from_second_process(&self.node, &self.refusals, &request, run)?
+        {
             return Ok(Response::new(CheckInResponse { caller_is_second_process: true, ..CheckInResponse::default() }));
         }
         let answer = answer_check_in(&self.node, peer::require_calling_node(&request)?, request.get_ref()).await;

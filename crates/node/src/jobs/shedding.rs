@@ -36,7 +36,7 @@ pub(crate) async fn await_order_and_mark_as_storage_node(node: &Node, config: &C
 
 async fn fetch_roster_from_voter(node: &Node) -> Option<Roster> {
     for voter in node.ranked_steward_candidates().iter().filter(|row| row.voter) {
-        let request = CheckInRequest { run_id: node.run.0, ..CheckInRequest::default() };
+        let request = CheckInRequest { run_id: Some(node.run.0), ..CheckInRequest::default() };
         if let Ok(answer) = node.call_peer(voter, request, ASK_EVERY).await {
             return minicbor::decode(&answer.roster_cbor).ok();
         }

@@ -114,7 +114,7 @@ impl CheckIns<'_> {
             is_written: member.local.has_recent_puts(),
             roster_digest: self.roster_digest.clone(),
             authorities_cbor: self.cached_authorities_cbor(),
-            run_id: member.run.0,
+            run_id: Some(member.run.0),
         };
         let asked_at_ms = member.boottime_ms();
         let answer = match member.call_peer(other, request, TIMEOUT).await {
