@@ -135,8 +135,8 @@ impl Engine {
             streamed_chunks: Permits::adaptive(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             small_chunks: Permits::adaptive(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             openings: Permits::adaptive(limits::GATEWAY_CHUNKS_IN_FLIGHT),
-            parsers: Permits::fixed(strongroom_media::WORKERS_KEPT / 2),
-            small_parsers: Permits::fixed(strongroom_media::WORKERS_KEPT / 2),
+            parsers: Permits::fixed(strongroom_media::FILES_AT_ONCE / 2),
+            small_parsers: Permits::fixed(strongroom_media::FILES_AT_ONCE / 2),
             late_chunks: Arc::new(Semaphore::new(limits::GATEWAY_LATE_CHUNKS)),
             spare_chunks: Arc::new(Semaphore::new(crate::read::ahead::SPARE_CHUNKS)),
         }

@@ -13,7 +13,7 @@ mod process;
 use std::io;
 use std::os::unix::net::UnixStream;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use strongroom_types::{Message, msg};
@@ -29,13 +29,22 @@ const PATIENCE_FACTOR: u64 = 30;
 
 static HAS_PROCESSES: AtomicBool = AtomicBool::new(false);
 
-/// A parser with its limits, and its workers that wait for a job.
+/// A parser with its limits and its workers.
 pub struct Parser {
     name: &'static str,
     limits: Limits,
     serve_job: ServeJob,
-    idle: Mutex<Vec<Worker>>,
+    pool: Mutex<Pool>,
+    job_ended: Condvar,
 }
+
+struct Pool {
+    idle: Vec<Worker>,
+    jobs: usize,
+}
+
+/// Counts a job for as long as it exists.
+struct Job<'a>(&'a Parser);
 
 /// The worker's side of one job.
 pub type ServeJob = fn(&mut Channel) -> io::Result<()>;
@@ -45,8 +54,10 @@ pub struct Limits {
     /// Of one job.
     pub processor_seconds: u64,
     pub memory_mib: u64,
-    /// How many workers are kept for later jobs. How many run at once is up to the callers.
-    pub idle_workers: usize,
+    /// Further jobs wait.
+    pub jobs_at_once: usize,
+    /// Whether a worker stays for later jobs.
+    pub keeps_workers: bool,
 }
 
 /// Why a job has no result.
@@ -77,7 +88,13 @@ pub fn serve_or_enable_processes(parsers: &[&Parser]) {
 impl Parser {
     #[must_use]
     pub const fn new(name: &'static str, limits: Limits, serve_job: ServeJob) -> Self {
-        Self { name, limits, serve_job, idle: Mutex::new(Vec::new()) }
+        Self {
+            name,
+            limits,
+            serve_job,
+            pool: Mutex::new(Pool { idle: Vec::new(), jobs: 0 }),
+            job_ended: Condvar::new(),
+        }
     }
 
     /// Has a worker do one job, of which `talk` is the caller's side. It blocks.
@@ -88,6 +105,7 @@ impl Parser {
     }
 
     fn run_on_any_worker<T>(&self, talk: impl FnOnce(&mut Channel) -> io::Result<T>) -> Result<T, Stopped> {
+        let _job = self.wait_for_turn();
         let mut worker =
             self.take_idle_worker().map_or_else(|| self.start_worker(), Ok).map_err(Stopped::NotStarted)?;
         let began = Instant::now();
@@ -97,17 +115,22 @@ impl Parser {
             Err(_) => return Err(worker.process.map_or(Stopped::Panicked, |process| process.stop(self.limits))),
         };
         worker.used += began.elapsed();
-        let mut idle = self.lock_idle();
-        if worker.used < Duration::from_secs(REUSE_SECONDS) && idle.len() < self.limits.idle_workers {
-            idle.push(worker);
+        if self.limits.keeps_workers && worker.used < Duration::from_secs(REUSE_SECONDS) {
+            self.lock_pool().idle.push(worker);
         }
         Ok(answer)
     }
 
+    fn wait_for_turn(&self) -> Job<'_> {
+        let pool = self.job_ended.wait_while(self.lock_pool(), |pool| pool.jobs >= self.limits.jobs_at_once);
+        pool.unwrap_or_else(PoisonError::into_inner).jobs += 1;
+        Job(self)
+    }
+
     /// A worker that somebody has killed meanwhile must not cost a file its result.
     fn take_idle_worker(&self) -> Option<Worker> {
-        let mut idle = self.lock_idle();
-        std::iter::from_fn(|| idle.pop()).find_map(|mut worker| {
+        let mut pool = self.lock_pool();
+        std::iter::from_fn(|| pool.idle.pop()).find_map(|mut worker| {
             let is_alive = worker.process.as_mut().is_none_or(Process::is_running);
             is_alive.then_some(worker)
         })
@@ -128,8 +151,15 @@ impl Parser {
         Ok(Worker { channel, process, used: Duration::ZERO })
     }
 
-    fn lock_idle(&self) -> MutexGuard<'_, Vec<Worker>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock_pool(&self) -> MutexGuard<'_, Pool> {
+        self.pool.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Job<'_> {
+    fn drop(&mut self) {
+        self.0.lock_pool().jobs -= 1;
+        self.0.job_ended.notify_one();
     }
 }
 
@@ -150,5 +180,31 @@ impl Stopped {
     #[must_use]
     pub fn machine_remedy(&self) -> Option<Message> {
         matches!(self, Self::NotStarted(_)).then(|| msg!("hint-reader-not-started"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::AtomicUsize;
+
+    use super::*;
+
+    #[test]
+    fn jobs_beyond_the_limit_wait() {
+        let limits = Limits { processor_seconds: 1, memory_mib: 1, jobs_at_once: 2, keeps_workers: true };
+        let parser = Parser::new("echo", limits, |caller| caller.receive_bytes().and_then(|it| caller.send_bytes(&it)));
+        let [running, most] = [AtomicUsize::new(0), AtomicUsize::new(0)];
+        let talk = |worker: &mut Channel| {
+            most.fetch_max(running.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
+            std::thread::sleep(Duration::from_millis(10));
+            running.fetch_sub(1, Ordering::SeqCst);
+            worker.send_bytes(b"film").and_then(|()| worker.receive_bytes())
+        };
+        std::thread::scope(|threads| {
+            for _ in 0..20 {
+                threads.spawn(|| assert_eq!(parser.run_job(talk).unwrap(), b"film"));
+            }
+        });
+        assert!(most.into_inner() <= 2);
     }
 }

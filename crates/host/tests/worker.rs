@@ -12,7 +12,8 @@ use strongroom_host::worker::{self, Channel, Limits, Parser, Stopped};
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-static PARSER: Parser = Parser::new("test", Limits { processor_seconds: 1, memory_mib: 128, idle_workers: 1 }, obey);
+static PARSER: Parser =
+    Parser::new("test", Limits { processor_seconds: 1, memory_mib: 128, jobs_at_once: 1, keeps_workers: true }, obey);
 
 fn obey(channel: &mut Channel) -> io::Result<()> {
     let fill = |mib: usize| black_box(Vec::from_iter((0..mib).map(|_| vec![1_u8; 1 << 20]))).len() == mib;

@@ -15,12 +15,15 @@ use crate::reader::{PART_BYTES_MAX, ReadAt};
 use crate::{Content, probe};
 use remote_file::{BLOCK_BYTES, RemoteFile};
 
-/// As many files as a node reads at once.
-pub const WORKERS_KEPT: usize = 8;
+/// How many files a program parses at once.
+pub const FILES_AT_ONCE: usize = 8;
 
 /// For the program's start, which must know every parser.
-pub static PARSER: Parser =
-    Parser::new("media", Limits { processor_seconds: 10, memory_mib: 128, idle_workers: WORKERS_KEPT }, serve_job);
+pub static PARSER: Parser = Parser::new(
+    "media",
+    Limits { processor_seconds: 10, memory_mib: 128, jobs_at_once: FILES_AT_ONCE, keeps_workers: true },
+    serve_job,
+);
 
 /// A search through the parts of an MPEG stream, in order. Each part is a job of its own, so the stream may have any length.
 #[derive(Clone, Default, Encode, Decode)]

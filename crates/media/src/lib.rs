@@ -29,7 +29,7 @@ mod timeline;
 
 pub use chapter::{EarlierChapters, earlier_chapter_names};
 pub use complete::{SentFile, complete_description};
-pub use confined::{LateTrackSearch, PARSER, WORKERS_KEPT, probe_content, probe_skipping_middle};
+pub use confined::{FILES_AT_ONCE, LateTrackSearch, PARSER, probe_content, probe_skipping_middle};
 pub use content::{Content, Track};
 pub use describe::{Entry, TypedValues, decide_file_facts};
 pub use kind::{Kind, classify_file, is_recycle_bin};

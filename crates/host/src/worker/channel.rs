@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn a_caller_gives_up_on_a_silent_worker_and_on_a_frame_that_no_worker_could_hold() {
-        let limits = Limits { processor_seconds: 1, memory_mib: 1, idle_workers: 0 };
+        let limits = Limits { processor_seconds: 1, memory_mib: 1, jobs_at_once: 1, keeps_workers: false };
         let (ours, mut theirs) = UnixStream::pair().unwrap();
         let mut channel = Channel::new(ours, limits, Some(Duration::from_millis(1))).unwrap();
         theirs.write_all(&u64::MAX.to_le_bytes()).unwrap();

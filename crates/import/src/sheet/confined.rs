@@ -10,15 +10,17 @@ use strongroom_types::msg;
 use super::{Each, Limits, Row, Unread};
 
 /// For the program's start, which must know every parser. Imports are rare, so no worker is kept.
-pub static REGISTER_PARSER: Parser =
-    Parser::new("registers", worker::Limits { processor_seconds: 20, memory_mib: 512, idle_workers: 0 }, |caller| {
-        serve_job(caller, Limits::REGISTER)
-    });
+pub static REGISTER_PARSER: Parser = Parser::new(
+    "registers",
+    worker::Limits { processor_seconds: 20, memory_mib: 512, jobs_at_once: 1, keeps_workers: false },
+    |caller| serve_job(caller, Limits::REGISTER),
+);
 /// The same for the index of an old store, of which a whole unpacked part may be in memory.
-pub static INDEX_PARSER: Parser =
-    Parser::new("indexes", worker::Limits { processor_seconds: 1800, memory_mib: 8192, idle_workers: 0 }, |caller| {
-        serve_job(caller, Limits::INDEX)
-    });
+pub static INDEX_PARSER: Parser = Parser::new(
+    "indexes",
+    worker::Limits { processor_seconds: 1800, memory_mib: 8192, jobs_at_once: 1, keeps_workers: false },
+    |caller| serve_job(caller, Limits::INDEX),
+);
 
 /// What a worker says.
 #[derive(Encode, Decode)]
