@@ -3,6 +3,11 @@
 use crate::python_client;
 
 #[test]
-fn the_java_library_does_its_jobs_and_passes_the_table_of_faults() {
-    python_client::build_and_test_client("java");
+fn the_java_library_does_its_jobs() {
+    python_client::test_jobs("java");
+}
+
+#[test]
+fn the_java_library_docks_under_faults() {
+    python_client::test_under_faults("java");
 }

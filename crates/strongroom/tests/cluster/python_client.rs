@@ -6,15 +6,31 @@ use std::process::Command;
 
 use crate::BINARY;
 
+/// The files of `tests/clients` that take most of the time.
+const UNDER_FAULTS: &str = "test_dock.py or test_restore.py or test_slow_line.py or test_table_of_faults.py";
+
 #[test]
-fn the_python_package_does_its_jobs_and_passes_the_table_of_faults() {
-    build_and_test_client("python");
+fn the_python_package_does_its_jobs() {
+    test_jobs("python");
 }
 
-/// Builds the library of a language, and runs `tests/clients` with it.
-pub(crate) fn build_and_test_client(language: &str) {
+#[test]
+fn the_python_package_docks_under_faults() {
+    test_under_faults("python");
+}
+
+pub(crate) fn test_jobs(language: &str) {
+    build_and_test_client(language, &format!("not ({UNDER_FAULTS})"));
+}
+
+pub(crate) fn test_under_faults(language: &str) {
+    build_and_test_client(language, UNDER_FAULTS);
+}
+
+/// Builds the library of a language, and runs those tests of `tests/clients` with it that the expression chooses.
+fn build_and_test_client(language: &str, expression: &str) {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/clients/run.sh");
-    run_expecting_success(Command::new(script).arg(BINARY).arg(language));
+    run_expecting_success(Command::new(script).args([BINARY, language, "-k", expression]));
 }
 
 /// Makes `folder/venv` with these requirements, unless it has them.
