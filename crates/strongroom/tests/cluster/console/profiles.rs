@@ -1,6 +1,6 @@
 //! Under each regulation, in Chromium: from an upload to a package that its own page verifies. Then everybody walks
 //! the same cluster over HTTP, and presses every button that is offered (`tests/buttons/`): under Xiamen's
-//! regulation always, and under the others in `make console`.
+//! regulation in `make test-slow`, and under the others in `make console`.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
