@@ -483,6 +483,7 @@ impl Log {
         let mut options = WriteOptions::default();
         options.set_sync(true);
         self.db.write_opt(batch, &options).tried(act)?;
+        synced.check_log_in_place()?;
         Ok(synced.increment_write_count()?)
     }
 

@@ -8,8 +8,10 @@
 //! would double the latency of an entry.
 
 use std::{
-    fs::{File, OpenOptions},
-    os::unix::fs::FileExt,
+    ffi::OsStr,
+    fs::{self, File, OpenOptions},
+    io,
+    os::unix::fs::{FileExt, MetadataExt},
     path::{Path, PathBuf},
 };
 
@@ -27,6 +29,8 @@ pub(crate) struct Synced {
     path: PathBuf,
     file: File,
     count: u64,
+    /// As it was last seen.
+    write_ahead_log: Option<PathBuf>,
 }
 
 impl Synced {
@@ -44,7 +48,7 @@ impl Synced {
         let path = folder.join(FILE_NAME);
         durable::replace_file(&path, &encode_count(count))?;
         match OpenOptions::new().write(true).open(&path) {
-            Ok(file) => Ok(Self { path, file, count }),
+            Ok(file) => Ok(Self { path, file, count, write_ahead_log: None }),
             Err(source) => Err(FileError { act: "open", path, source }),
         }
     }
@@ -64,6 +68,30 @@ impl Synced {
             self.file.sync_data().map_err(failed)?;
         }
         Ok(())
+    }
+
+    /// Checks that a restart would find what was synced. Open files go on taking writes and syncs when they are deleted,
+    /// or when their folder is moved or unmounted, so no other call would fail.
+    pub(crate) fn check_log_in_place(&mut self) -> Result<(), FileError> {
+        let source = match self.is_log_in_place() {
+            Ok(true) => return Ok(()),
+            Err(error) if error.kind() != io::ErrorKind::NotFound => error,
+            Ok(false) | Err(_) => io::Error::other("files of the Raft log were deleted, moved or unmounted"),
+        };
+        Err(FileError { act: "write", path: self.path.clone(), source })
+    }
+
+    /// Lists the folder only after RocksDB has begun another write-ahead log, because that takes a file descriptor.
+    fn is_log_in_place(&mut self) -> io::Result<bool> {
+        let folder = self.path.parent().expect("the count lies in the log's folder");
+        if !self.write_ahead_log.as_deref().is_some_and(Path::exists) {
+            let files = fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
+            self.write_ahead_log = files.into_iter().find(|file| file.extension() == Some(OsStr::new("log")));
+        }
+        let identity = |file: fs::Metadata| (file.dev(), file.ino());
+        Ok(self.write_ahead_log.is_some()
+            && folder.join("CURRENT").try_exists()?
+            && identity(fs::metadata(&self.path)?) == identity(self.file.metadata()?))
     }
 }
 

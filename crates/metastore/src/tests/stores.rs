@@ -400,6 +400,18 @@ async fn a_snapshot_installed_at_open_cuts_only_what_conflicts_with_it() {
 }
 
 #[tokio::test]
+async fn nothing_is_acknowledged_that_a_restart_would_not_find() {
+    let slips = ["rm -r log", "mv log old", "mv log old; cp -a old log", "rm log/db/*.log", "rm log/db/CURRENT"];
+    for slip in slips {
+        let dir = tempfile::tempdir().unwrap();
+        let mut log = open_log(dir.path(), None);
+        log.save_vote(&Vote::new(1, 2)).await.unwrap();
+        assert!(std::process::Command::new("sh").args(["-ec", slip]).current_dir(&dir).status().unwrap().success());
+        assert!(log.save_vote(&Vote::new(2, 2)).await.is_err(), "{slip}");
+    }
+}
+
+#[tokio::test]
 async fn the_log_opens_as_it_was_left() {
     let dir = tempfile::tempdir().unwrap();
     let mut log = open_log(dir.path(), None);

@@ -7,6 +7,7 @@ use strongroom_testkit::shim::{Call, Rule};
 use strongroom_testkit::{Cluster, Shape, Shim, wait_for};
 
 use crate::BINARY;
+use crate::losses::read_node_log;
 
 const EDQUOT: i32 = 122;
 
@@ -65,6 +66,17 @@ fn a_clone_of_a_running_node_ends_and_is_reported_whatever_its_kind() {
         wait_for("the original", || find_concern(&cluster, "NODE_DOWN").is_none());
         assert_eq!(addresses(), before);
     }
+}
+
+#[test]
+fn a_node_whose_data_folder_is_deleted_ends_and_says_why() {
+    let cluster = Cluster::start_new(BINARY, Shape::three_nodes());
+    let folder = cluster.file_path("nodes/n3/data");
+    // The node may write a file meanwhile.
+    wait_for("the deletion", || fs::remove_dir_all(&folder).is_ok());
+    wait_for("the concern", || find_concern(&cluster, "NODE_DOWN").is_some_and(|it| it.contains("n3")));
+    let log = read_node_log(&cluster, "n3");
+    assert!(log.lines().any(|line| line.contains("the process aborts") && line.contains("raft-log")), "{log}");
 }
 
 fn start_with_shim() -> (Cluster, Shim) {
