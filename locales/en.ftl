@@ -2177,6 +2177,7 @@ hint-config-size-range = write a size from 1MiB to 16MiB
 config-voter-keys-incomplete = a voter has both key-encryption-key and log
 config-folder-duplicate = the same folder stands twice
 config-election-min-too-short = must be at least two heartbeats: one late message is no reason for an election
+config-election-max-too-long = must be at most { $seconds }s: when a leader fails, the cluster may wait so long for the next
 config-election-max-too-short = must be more than election-min: voters that stand at the same time split the vote
 config-value-not-positive = takes more than nothing
 config-entries-out-of-range = { $entries } is not between 100 and 1000000

@@ -2156,6 +2156,7 @@ hint-config-size-range = 请填写 1MiB 至 16MiB 之间的大小
 config-voter-keys-incomplete = 表决节点须同时配置 key-encryption-key 和 log
 config-folder-duplicate = 重复列出同一文件夹
 config-election-min-too-short = 须不少于两次心跳间隔：一次消息迟到不应引起选举
+config-election-max-too-long = 须不超过 { $seconds }s：主节点失效后，集群可能要等这么久才有新的主节点
 config-election-max-too-short = 须大于 election-min：同时参选会分散表决
 config-value-not-positive = 须大于零
 config-entries-out-of-range = { $entries } 不在 100 至 1000000 之间

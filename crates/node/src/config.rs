@@ -23,6 +23,8 @@ pub use strongroom_types::quantity::{ByteSize, QuantityError, TypedDuration};
 /// million items), the chunks and shards in flight (208), the unfinished chunks of interrupted uploads (192), and
 /// repairs and moves (72).
 pub(crate) const OWN_BYTES: u64 = 1 << 30;
+/// A voter refuses every vote for this long after it has heard a leader, so one voter's setting can halt the cluster.
+const ELECTION_TIMEOUT_MAX: Duration = Duration::from_secs(30);
 pub(crate) const MEMORY_BUDGET_BYTES_DEFAULT: u64 = OWN_BYTES + (512 << 20);
 /// With less, the largest call or the widest window would not fit.
 pub(crate) const MEMORY_BUDGET_BYTES_MIN: u64 = OWN_BYTES + (128 << 20);
@@ -430,6 +432,9 @@ impl Check<'_> {
         })?;
         self.require_condition(timing.election_max > timing.election_min, "raft.election-max", || {
             msg!("config-election-max-too-short")
+        })?;
+        self.require_condition(timing.election_max <= ELECTION_TIMEOUT_MAX, "raft.election-max", || {
+            msg!("config-election-max-too-long", seconds = ELECTION_TIMEOUT_MAX.as_secs())
         })?;
         Ok(timing)
     }

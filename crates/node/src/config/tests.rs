@@ -92,6 +92,7 @@ fn each_mistake_is_refused_by_the_name_of_its_key() {
         ("heartbeat = \"100ms\"", "heartbeat = \"100\"", "raft.heartbeat"),
         ("heartbeat = \"100ms\"", "heartbeat = \"600ms\"", "raft.election-min"),
         ("election-max = \"3s\"", "election-max = \"1s\"", "raft.election-max"),
+        ("election-max = \"3s\"", "election-max = \"2000s\"", "raft.election-max"),
         ("election-max = \"3s\"", "snapshot-after-entries = 5", "raft.snapshot-after-entries"),
         ("election-max = \"3s\"", "log-time-kept = \"0s\"", "raft.log-time-kept"),
         ("election-max = \"3s\"", "log-bytes-kept = \"1\"", "raft.log-bytes-kept"),
