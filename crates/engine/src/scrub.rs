@@ -166,7 +166,8 @@ impl Scrubber {
 
     /// Samples the shards that should be on the disk, and returns whether one is missing.
     async fn sample_and_queue_missing(&mut self, engine: &Engine) -> Result<bool, Refusal> {
-        let sample = sample_shards(&*engine.catalog.read_here()?, self.disk).map_err(internal_refusal)?;
+        // A machine that was set back has lost the same items from its replica as from its disk.
+        let sample = sample_shards(&*engine.catalog.read().await?, self.disk).map_err(internal_refusal)?;
         for (chunk, slot) in sample {
             let address = chunk.address(slot);
             if let Err(GetError::NotFound { .. } | GetError::Corrupt { what: Corruption::SegmentMissing { .. }, .. }) =

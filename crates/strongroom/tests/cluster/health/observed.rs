@@ -79,6 +79,24 @@ fn a_node_whose_data_folder_is_deleted_ends_and_says_why() {
     assert!(log.lines().any(|line| line.contains("the process aborts") && line.contains("raft-log")), "{log}");
 }
 
+#[test]
+fn a_machine_that_was_set_back_finds_that_its_disk_lacks_shards() {
+    let cluster = Cluster::start_new(BINARY, Shape::three_nodes());
+    let folder = cluster.file_path("nodes/n3");
+    let snapshot = cluster.scratch_path("snapshot");
+    cluster.run_dev_verb_on_nodes("stop", &["n3"]);
+    assert!(Command::new("cp").arg("-a").arg(&folder).arg(&snapshot).status().expect("runs").success());
+    cluster.start_nodes_until_healthy();
+    for number in 0..8 {
+        let _ = cluster.ingest_bytes(&format!("{number}.mp4"), &[number; 1000]);
+    }
+    cluster.run_dev_verb_on_nodes("stop", &["n3"]);
+    fs::remove_dir_all(&folder).expect("deletes");
+    fs::rename(&snapshot, &folder).expect("moves");
+    cluster.run_dev_verb_on_nodes("start", &["n3"]);
+    wait_for("the node's own finding", || read_node_log(&cluster, "n3").contains("the disk lacks what it held"));
+}
+
 fn start_with_shim() -> (Cluster, Shim) {
     let folder = tempfile::tempdir().expect("a folder");
     let shim = Shim::new(&folder.path().join("shim"), &folder.path().join("cluster/nodes"));
