@@ -1,7 +1,7 @@
 //! The memory budget for clients. Uploads, reads and calls are each charged their worst-case cost.
 //!
-//! No kind takes more than three quarters, no caller more than half for one kind, and streams leave an eighth to calls.
-//! Unsent answers get a quarter, and an eighth for one caller.
+//! No kind takes more than three quarters, and streams leave an eighth to calls. No caller takes more than two thirds of
+//! what the others have left. Unsent answers get a quarter, and an eighth for one caller.
 //! So stations that upload a backlog block neither a viewing nor an approval. A request that does not fit is refused,
 //! and the client tries another node. Archive copies and re-encoding count too, but leave clients half.
 
@@ -141,7 +141,9 @@ impl Claim {
         // stream. A call grows as it arrives, so it is judged by what it holds.
         let wanted = if kind == Kind::Call || own == 0 { own } else { own + more };
         let is_greedy = 2 * alike >= alike_max && wanted * of_kind().count() as u64 > alike_max;
-        if all + more > all_max || alike + more > alike_max || own + more > own_max || is_greedy {
+        // Nobody takes more than two thirds of what the others have left, so that two stalled callers do not take all.
+        let left = all_max.saturating_sub(all).min(alike_max.saturating_sub(alike)).checked_sub(more);
+        if left.is_none_or(|left| wanted > 2 * left) || own + more > own_max || is_greedy {
             let message = msg!(
                 "memory-budget-exhausted",
                 held_mib = all >> 20,
@@ -199,7 +201,7 @@ mod tests {
             claim_uploads_until_refused(&budget, 3),
             claim_reads_until_refused(&budget, 4),
         ];
-        assert_eq!(held.each_ref().map(Vec::len), [32, 16, 0, 4]);
+        assert_eq!(held.each_ref().map(Vec::len), [32, 10, 4, 3]);
         let call = budget.empty_claim_for_call(caller_key(1));
         assert!(call.reserve_for_received_bytes(16 << 20).is_ok());
         assert_eq!(call.reserve_for_received_bytes(1).expect_err("all is taken").reason, Reason::Overloaded);
@@ -207,7 +209,7 @@ mod tests {
         assert!(budget.lock().is_empty(), "nothing is remembered of callers that have gone");
         assert_eq!(
             [claim_reads_until_refused(&budget, 1), claim_reads_until_refused(&budget, 2)].each_ref().map(Vec::len),
-            [16, 8]
+            [16, 5]
         );
     }
 
@@ -235,15 +237,15 @@ mod tests {
                 claim_reads_until_refused(&budget, 3),
             ]
         };
-        for (copies_mib, admitted) in [(128, [32, 0, 4]), (1000, [16, 0, 4]), (0, [32, 16, 4])] {
+        for (copies_mib, admitted) in [(128, [21, 7, 4]), (1000, [10, 4, 3]), (0, [32, 10, 4])] {
             let _copies = background.track_bytes(copies_mib << 20);
             assert_eq!(streams().each_ref().map(Vec::len), admitted);
         }
         let backlog = [claim_uploads_until_refused(&budget, 1), claim_uploads_until_refused(&budget, 2)];
         let copies = background.track_bytes(128 << 20);
         assert_eq!(
-            claim_reads_until_refused(&budget, 3).len(),
-            4,
+            [3, 4, 5].map(|viewer| claim_reads_until_refused(&budget, viewer)).each_ref().map(Vec::len),
+            [2, 1, 1],
             "copies that begin during a backlog block no viewing"
         );
         drop((backlog, copies));
