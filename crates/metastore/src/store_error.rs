@@ -157,7 +157,8 @@ pub(crate) async fn run_blocking<T: Send + 'static>(
 }
 
 /// Advice for a node whose metadata is lost or behind. The node cannot know whether the others still have theirs.
-pub(crate) const WHEN_LOST: &str = "delete nothing yet. If the cluster serves without this node, first replace it if it votes (`strongroom cluster voter replace`). \
+pub(crate) const WHEN_LOST: &str = "delete nothing yet. Check that the paths in node.toml are right, and that their disks are mounted. \
+    If so, and the cluster serves without this node, first replace it if it votes (`strongroom cluster voter replace`). \
     Once it has no vote, move its metadata and its guard file away and start it: it returns as a learner with its disks. \
     If the other nodes have lost theirs too, keep keys and disks, and restore: `strongroom node load-backup`, \
     as docs/operate/restore.md says under \"All metadata is gone\"";
