@@ -150,6 +150,10 @@ impl Core {
 
     /// Hands a batch to this node's Raft. Batches are appended in the order in which this is called.
     pub(crate) async fn submit_batch(&self, commands: Vec<Opaque>) -> Result<Pending, AttemptError> {
+        // Raft's queue stays open for a moment after Raft has failed, and would take a batch only to drop it.
+        if let Err(fatal) = self.raft.metrics().borrow_watched().running_state.clone() {
+            return Err(AttemptError::Stopped(Message::english_prose(fatal)));
+        }
         if !matches!(self.leader(), Leader::Here) {
             return Err(AttemptError::NotTaken(msg!("node-not-leader")));
         }
