@@ -18,6 +18,8 @@ use crate::error::internal_refusal;
 pub struct KeyRing {
     /// The key that the configuration names; unset until the device that wraps it has answered.
     first: OnceLock<KeyEncryptionKey>,
+    /// The key that the cluster began with. The genesis files of the first release name none.
+    founding: Option<KekId>,
     /// `first`, and the keys from rotations.
     held: RwLock<Vec<(NewKeys, KeyEncryptionKey)>>,
 }
@@ -28,6 +30,12 @@ impl KeyRing {
         let ring = Self::default();
         ring.add_configured_key(first);
         ring
+    }
+
+    /// Until the first rotation only this key is in force, whichever the configuration names.
+    #[must_use]
+    pub fn with_founding_key_id(self, founding: Option<KekId>) -> Self {
+        Self { founding, ..self }
     }
 
     /// Adds the key that the configuration names.
@@ -59,12 +67,14 @@ impl KeyRing {
     /// The key that wraps new item keys. It is enough to unwrap every key in these rows. `NO_LEADER` if this node lacks
     /// it, since another voter has it.
     pub fn key_in_force(&self, rows: &dyn Rows) -> Result<KeyEncryptionKey, Refusal> {
-        match rotation::keys_in_force(rows).map_err(internal_refusal)? {
-            Some(keys) => self.find(&keys).ok_or_else(|| missing_key_refusal(&keys)),
-            None => self.first.get().cloned().ok_or_else(|| {
-                Refusal::new(Reason::NoLeader, Rule::C3, msg!("key-awaits-device"), msg!("hint-bring-key-device-back"))
-            }),
+        if let Some(keys) = rotation::keys_in_force(rows).map_err(internal_refusal)? {
+            return self.find(&keys).ok_or_else(|| missing_key_refusal(&keys));
         }
+        let first = self.first.get().ok_or_else(|| {
+            Refusal::new(Reason::NoLeader, Rule::C3, msg!("key-awaits-device"), msg!("hint-bring-key-device-back"))
+        })?;
+        let wanted = self.founding.unwrap_or_else(|| first.id());
+        self.held_keys().into_iter().find(|kek| kek.id() == wanted).ok_or_else(|| refusal_for_missing_id(wanted))
     }
 
     /// The key in force and all earlier ones, newest first.
@@ -103,7 +113,27 @@ pub fn public_identifiers(kek: &KeyEncryptionKey) -> NewKeys {
 /// The refusal for a key that this node lacks.
 #[must_use]
 pub fn missing_key_refusal(keys: &NewKeys) -> Refusal {
-    let message = msg!("key-encryption-key-missing", key = KekId::new(keys.kek));
+    refusal_for_missing_id(KekId::new(keys.kek))
+}
+
+fn refusal_for_missing_id(key: KekId) -> Refusal {
+    let message = msg!("key-encryption-key-missing", key);
     let remedy = msg!("hint-recover-key-encryption-key");
     Refusal::new(Reason::NoLeader, Rule::C3, message, remedy)
+}
+
+#[cfg(test)]
+mod tests {
+    use strongroom_types::rows::MemoryRows;
+
+    use super::*;
+
+    #[test]
+    fn no_key_wraps_items_but_the_one_that_the_cluster_began_with() {
+        let [right, wrong] = [1, 2].map(|byte| KeyEncryptionKey::from_bytes([byte; 32]));
+        let ring = KeyRing::new(wrong).with_founding_key_id(Some(right.id()));
+        assert!(ring.key_in_force(&MemoryRows::default()).is_err());
+        ring.add(right.clone());
+        assert_eq!(ring.key_in_force(&MemoryRows::default()).expect("it is held").id(), right.id());
+    }
 }

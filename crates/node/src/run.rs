@@ -11,6 +11,7 @@ use futures::{
     FutureExt,
     future::{BoxFuture, LocalBoxFuture},
 };
+use strongroom_custody::organisation::rotation;
 use strongroom_engine::{Catalog, Engine, ShardStores};
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, VerifierKey};
 use strongroom_machine::{Genesis, policies};
@@ -229,6 +230,7 @@ async fn open_catalogue_node(config: &Config) -> anyhow::Result<Opened> {
     let metastore = open_metastore(config, signers, Arc::clone(&raft_channels)).await?;
     if let Some(secrets) = &secrets {
         check_log_key(config, genesis, &*metastore.local_view().rows(), secrets.log.verifier())?;
+        check_founding_key(config, &*metastore.local_view().rows(), secrets)?;
     }
     let was_told_of_restore = config.restore_order.exists();
     let is_empty = !metastore.is_initialized().await.context("could not ask whether there is metadata")?;
@@ -300,7 +302,24 @@ fn load_voter_secrets(
     let cluster = &genesis.create.cluster;
     let origin: KeyName = cluster.origin.parse().context("could not read the log's name in the genesis file")?;
     let log = LogKey::from_seed(origin, read_secret(&paths.log)?)?;
-    Ok(VoterSecrets { ring: key_files::load_keys_needing_no_device(config, &paths.kek)?, log, cosigner })
+    let ring = key_files::load_keys_needing_no_device(config, &paths.kek)?.with_founding_key_id(genesis.first_kek_id());
+    Ok(VoterSecrets { ring, log, cosigner })
+}
+
+/// Refuses a voter that lacks the key with which the cluster began, while that is in force. It can fetch only the keys of
+/// rotations from the others. A node without metadata cannot know of those, and one with a key device waits for its key.
+fn check_founding_key(config: &Config, rows: &dyn Rows, secrets: &VoterSecrets) -> anyhow::Result<()> {
+    let Some(paths) = config.keys.voter.as_ref().filter(|paths| !key_files::is_wrapped(&paths.kek)) else {
+        return Ok(());
+    };
+    let is_in_force = policies::current_policy_text(rows)?.is_some() && rotation::keys_in_force(rows)?.is_none();
+    ensure!(
+        !is_in_force || secrets.ring.key_in_force(rows).is_ok(),
+        "{} is not the key-encryption key of this cluster; name the right file in node.toml, or copy it from another voter. \
+         Keep this one if the node has ever run with it",
+        paths.kek.display()
+    );
+    Ok(())
 }
 
 /// Refuses a log key that no policy of the cluster names. The genesis file names the first key; a restore brings a new

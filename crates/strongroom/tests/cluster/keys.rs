@@ -303,3 +303,14 @@ fn nobody_has_to_remember_certificates_and_only_the_registered_are_let_in() {
     ]);
     assert!(list("stranger").contains("UNKNOWN_PRINCIPAL"));
 }
+
+#[test]
+fn a_voter_with_another_key_encryption_key_does_not_start() {
+    let cluster = Cluster::start_new(BINARY, Shape::three_nodes());
+    cluster.run_dev_verb_on_nodes("stop", &["n3"]);
+    fs::write(cluster.file_path("nodes/n3/keys/kek"), "ab".repeat(32)).expect("writes");
+    let config = cluster.file_path("nodes/n3/node.toml");
+    let ended = Command::new("timeout").args(["60", BINARY, "node", "run", "--config"]).arg(config).output();
+    let said = String::from_utf8(ended.expect("runs").stderr).expect("text");
+    assert!(said.contains("keys/kek is not the key-encryption key of this cluster"), "{said}");
+}
